@@ -117,7 +117,7 @@ func printACLs(c *command.Connection, acls []client.ACL) error {
 func aclList(c *command.Connection) *cobra.Command {
 	var resources aclResources
 	cmd := &cobra.Command{
-		Use: "list [USER]", Aliases: []string{"ls"}, Short: "list ACLs; with --topic, --group and so on those that apply to it",
+		Use: "list [USER]", Aliases: []string{"ls"}, Short: "list all ACLs, or those that apply to the resource of --topic, --group and so on",
 		Args: cobra.MaximumNArgs(1), ValidArgsFunction: c.CompleteUsers,
 		Example: "  gregor acl list\n  gregor acl list alice\n  gregor acl list --topic orders",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -229,7 +229,7 @@ func aclRemove(c *command.Connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "remove USER [OPERATION...]", Aliases: []string{"rm"}, Short: "remove a user's ACLs for topics, groups and so on",
 		Args: cobra.MinimumNArgs(1), ValidArgsFunction: c.CompleteUsers,
-		Long:    "Remove the ACLs of a user for exactly the named resources; without operations those for all.\nThe removed entries are printed.",
+		Long:    "Remove the ACLs of a user for exactly the named resources; if you name no operation, remove all of them.\nThe removed entries are printed.",
 		Example: "  gregor acl remove alice write --topic 'orders*'\n  gregor acl remove alice --topic orders --group billing",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			operations, err := aclOperations(args[1:], true)

@@ -32,7 +32,7 @@ func withRules(ctx context.Context, c *command.Connection, f func(*acl.Rules, []
 		}
 		if policy == nil {
 			policy = &acl.Policy{}
-			fmt.Fprintln(c.Env.Err, "note: super.users and allow.everyone.if.no.acl.found are left out; only Gregor tells them, to users who may alter the cluster")
+			fmt.Fprintln(c.Env.Err, "note: super.users and allow.everyone.if.no.acl.found are left out; only Gregor's brokers report these settings, and only to users who may alter the cluster")
 		}
 		if policy.Custom {
 			fmt.Fprintln(c.Env.Err, "note: the broker has a custom authorizer, which may decide otherwise")

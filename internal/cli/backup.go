@@ -76,15 +76,15 @@ func printPoints(c *command.Connection, s *backupapi.Status, own bool) error {
 
 func upkeepText(u backupapi.Upkeep) string {
 	if u.Failure != "" {
-		return "They cannot be verified: " + command.EscapeControls(u.Failure)
+		return "The points cannot be verified: " + command.EscapeControls(u.Failure)
 	}
 
-	text := "The broker that takes them has not read their objects yet."
+	text := "The broker that takes the backups has not yet read the stored objects to verify them."
 	if !u.Read.IsZero() {
-		text = "Their objects were last read at " + u.Read.Local().Format(time.DateTime) + "."
+		text = "The broker last read all stored objects at " + u.Read.Local().Format(time.DateTime) + "."
 	}
 	if !u.Checked.IsZero() {
-		text += fmt.Sprintf(" At %s they needed %s, of which %s were kept only for them.",
+		text += fmt.Sprintf(" At %s the points needed %s in the store, of which %s were kept only for backups.",
 			u.Checked.Local().Format(time.DateTime), bytesize.Text(u.StoredBytes), bytesize.Text(u.HeldBytes))
 	}
 	return text

@@ -57,7 +57,7 @@ func (t configTarget) planLogLevels(
 			level = command.BrokerSettings(ctx, kadm.NewClient(cl), id)[logLevelSetting]
 		}
 		if level == "" && changes[at].Op == kadm.DeleteConfig {
-			return nil, nil, fmt.Errorf("broker %d does not tell the log level that it has started with; set one, such as %s=info", id, logLevelSetting)
+			return nil, nil, fmt.Errorf("broker %d does not report the log level that it has started with; set one, such as %s=info", id, logLevelSetting)
 		}
 		if !slices.Contains(logLevels, level) {
 			return nil, nil, fmt.Errorf("%s: expected debug, info, warn or error, not %.100q", logLevelSetting, level)

@@ -51,12 +51,12 @@ func newLogin(e *Env) *cobra.Command {
 		},
 	}
 	f := cmd.Flags()
-	f.StringVarP(&l.Brokers, "brokers", "b", "", "brokers to connect to, host or host:port with commas between; without it those of --client-config, or "+command.DefaultBroker)
+	f.StringVarP(&l.Brokers, "brokers", "b", "", "brokers to connect to, host or host:port with commas between; by default, those of --client-config, or "+command.DefaultBroker)
 	f.StringVar(&l.File, "client-config", "", "file of Kafka client properties to copy into the profile")
 	l.AddPropertyFlag(f)
 	f.StringVarP(&l.user, "user", "u", "", "log in with this name and a password")
-	f.StringVar(&l.mechanism, "mechanism", "", "of --user: SCRAM-SHA-512 (default), SCRAM-SHA-256 or PLAIN")
-	f.StringVar(&l.authority, "ca", "", "PEM file of the authority of the brokers' certificates; without it, the system's count")
+	f.StringVar(&l.mechanism, "mechanism", "", "SASL mechanism for --user: SCRAM-SHA-512 (default), SCRAM-SHA-256 or PLAIN")
+	f.StringVar(&l.authority, "ca", "", "PEM file of the CA that signed the brokers' certificates; by default, the CAs that this machine trusts")
 	f.BoolVar(&l.noTLS, "no-tls", false, "connect without encryption")
 	f.StringVar(&l.registry, "registry", "", "URLs of the cluster's schema registry, with commas between")
 	f.StringVar(&l.worker, "connect", "", "URL of the REST API of one of the cluster's Connect workers")
@@ -188,7 +188,7 @@ func (l *loginCommand) try(ctx context.Context, p client.Properties) error {
 	case err == nil || command.DialError(err) != nil:
 		return l.ExplainError(err)
 	case errors.As(err, new(x509.UnknownAuthorityError)):
-		return fmt.Errorf("%w. Give the authority with --ca; gregor server --secure writes it to security/ca.pem", l.ExplainError(err))
+		return fmt.Errorf("%w. Give the CA's certificate with --ca; gregor server --secure writes it to security/ca.pem", l.ExplainError(err))
 	}
 	return fmt.Errorf("%w (the protocol was %s; see --user and --no-tls)", l.ExplainError(err), p["security.protocol"])
 }

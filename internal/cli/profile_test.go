@@ -56,7 +56,7 @@ func TestProfiles(t *testing.T) {
 	run("login x --user ann --brokers "+addr, password, 1, "not saved")
 	run("login x --ca data/security/ca.pem --brokers "+addr, "", 1, "--user")
 	run("login x --brokers "+open.Addr(), "", 1, "--no-tls")
-	run("login ../x --no-tls --brokers "+open.Addr(), "", 2, "no name for a profile")
+	run("login ../x --no-tls --brokers "+open.Addr(), "", 2, "not a valid name for a profile")
 	t.Chdir(t.TempDir())
 	run("topic list --json", "", 0, "[]") // as ann
 	run("topic list --profile admin", "", 0, "orders")

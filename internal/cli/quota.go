@@ -178,7 +178,7 @@ and IP addresses have
 func quotaRemove(c *command.Connection) *cobra.Command {
 	var entity quotaEntity
 	cmd := &cobra.Command{
-		Use: "remove [QUOTA...]", Aliases: []string{"rm"}, Short: "remove quotas of a user, a client or an address; without names all of them",
+		Use: "remove [QUOTA...]", Aliases: []string{"rm"}, Short: "remove quotas of a user, a client or an address; if you name no quota, remove all of them",
 		Args:    cobra.ArbitraryArgs,
 		Example: "  gregor quota remove --user alice\n  gregor quota remove --user alice producer_byte_rate",
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -56,7 +56,7 @@ func newRestore(e *Env) *cobra.Command {
 	flags.StringVar(&f.req.Cluster, "cluster", "", clusterFlagHelp)
 	flags.Int64Var(&f.req.Point, "point", 0, "number of the point (see gregor backup list)")
 	flags.StringVar(&f.req.Store, "store", "", storeFlagHelp)
-	flags.BoolVar(&s.SkipDamaged, "skip-damaged", false, "restore all that is sound, and name the missing offsets; the exit status is then 1")
+	flags.BoolVar(&s.SkipDamaged, "skip-damaged", false, "restore all undamaged records, and name the missing offsets; the exit status is then 1")
 	flags.BoolVar(&s.WithoutPoint, "without-point", false, "recover all that topics have uploaded; --topic may be a topic's id")
 	flags.IntVarP(&s.Replicas, "replicas", "r", 0, "replicas of each partition; by default as in the point, but at most one for each broker")
 	flags.StringArrayVarP(&f.configs, "config", "c", nil, "name=value to set on the restored topics; may be repeated")

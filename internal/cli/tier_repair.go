@@ -154,7 +154,7 @@ func (v *tierVerified) add(p tierPartition, part activity.TierVerified) {
 func tierAdopt(c *command.Connection) *cobra.Command {
 	var store, dryRun bool
 	cmd := &cobra.Command{
-		Use: "adopt [TOPIC]", Short: "take what the store has, after the metadata was repaired or copied back",
+		Use: "adopt [TOPIC]", Short: "continue with the objects in the store, after the metadata was repaired or copied back",
 		Long: "Make the newest manifest in the store the current one, in each partition of a topic whose metadata is\n" +
 			"older than the store. First make sure that no other cluster with the same id uses the store.\n" +
 			"With --store, make the brokers' store that of the cluster instead. That is refused if the former one has objects,\n" +

@@ -57,9 +57,9 @@ func topicCopy(c *command.Connection) *cobra.Command {
 	f.Int32VarP(&chosen.Partitions, "partitions", "p", -1, "partitions of the target; -1 for as many as the source has")
 	f.Int16VarP(&chosen.Replicas, "replicas", "r", -1, "replicas of each partition; -1 for as many as the source has")
 	f.StringArrayVarP(&configs, "config", "c", nil, "name=value of the target, in place of the source's; may be repeated")
-	f.StringVar(&job.Partitioner, "partitioner", "", "place keys as this client does: java, librdkafka or sarama; without it java, if the number of partitions changes")
+	f.StringVar(&job.Partitioner, "partitioner", "", "place keys as this client does: java, librdkafka or sarama; by default, java, if the number of partitions changes")
 	f.DurationVar(&job.Wait, "wait", 10*time.Second, "how long to wait for the source's open transactions to end")
-	f.StringVar(&job.URL, "registry", "", "URLs of the schema registry, for a target with a schema check; without it the one that gregor consume uses")
+	f.StringVar(&job.URL, "registry", "", "URLs of the schema registry, for a target with a schema check; by default, the one that gregor consume uses")
 	command.CompleteFlag(cmd, "partitioner", "java", "librdkafka", "sarama")
 	_ = cmd.RegisterFlagCompletionFunc("config", command.CompleteAssignments(config.Topics))
 	return cmd

@@ -102,7 +102,7 @@ func TestTxnHoldersAndEnd(t *testing.T) {
 			t.Errorf("%s: %q, want %q", c.args, got, c.want)
 		}
 	}
-	if got := warnings.String(); strings.Count(got, "may not describe") != 1 {
+	if got := warnings.String(); strings.Count(got, "may still be running") != 1 {
 		t.Errorf("only the abort in one partition has a warning, but got %q", got)
 	}
 	// The marker of billing-3 follows its decision.

@@ -24,7 +24,7 @@ func unprunedBackupCauses(brokers []Broker) []Cause {
 
 		detail := Say("Objects that no point needs stay in the store, so it grows.")
 		if b.Backup.PruningObstacle == "" {
-			detail = detail.and("No check of all points has ended in that time.")
+			detail = detail.and("The brokers have not completed a check of all backup points in that time.")
 		} else {
 			detail = detail.and("The last attempt has failed: {}", b.Backup.PruningObstacle)
 		}

@@ -11,5 +11,6 @@ func compactionCauses(broker int32, logs int) []Cause {
 	}
 
 	return []Cause{brokerCause(CompactionFailed, broker, "Broker %d cannot compact some logs",
-		Say(`Their number is {}, and they grow. Its log has the reason for each, after "log cannot be cleaned".`, logs))}
+		Say(`Compaction fails for {}, so disk use grows. The broker's log has each reason, after "log cannot be cleaned".`,
+			Count(logs, "log")))}
 }

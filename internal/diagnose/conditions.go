@@ -117,7 +117,7 @@ func stalledDisk(d condition.Condition) Cause {
 
 func starved(s condition.Condition) Cause {
 	c := brokerCause(CPUStarved, s.Node, "Node %d lacks CPU time",
-		Say("Its work waits {} for a processor. Raise its CPU limit, or move other load away.", roundedDelay(s.Delay)))
+		Say("Its threads wait {} for a CPU. Raise its CPU limit, or move other load away.", roundedDelay(s.Delay)))
 	c.Command = Command("cluster status")
 	return c
 }
@@ -195,7 +195,7 @@ func staleName(cut condition.Condition) Cause {
 		detail = detail.and("DNS keeps an old address for a while, on Kubernetes for about 30 seconds.")
 	}
 
-	c := brokerCause(BrokerNameStale, cut.Peer, "The name of broker %d does not lead to it", detail)
+	c := brokerCause(BrokerNameStale, cut.Peer, "The host name of broker %d does not resolve to its address", detail)
 	c.Detail = c.Detail.and("If this lasts, check the DNS record, and any proxy or NAT that the name leads to.")
 	c.Severity = Problem
 	c.Command = Command("cluster status")

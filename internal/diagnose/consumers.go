@@ -19,7 +19,7 @@ import (
 const maxRebalances = 10
 
 // MayBeRunning qualifies a user's finding that no coordinator knows a transaction.
-const MayBeRunning = "A running transaction looks the same to a user who may not describe its transactional id."
+const MayBeRunning = "The transaction may still be running, if you lack the permission to describe its transactional id."
 
 func groupLink(id string) Link { return Link{Title: "Group " + id, Path: []string{"groups", id}} }
 
@@ -165,13 +165,13 @@ func (g *Group) describeStuck(c *Cause) {
 	}
 	if g.Uncommitted {
 		c.Title = "Group " + g.ID + " is stuck in one partition"
-		c.Detail = Say("A member has {} partition {} and commits only in its other partitions. Offset {} is waiting.", Name(g.Topic), g.Partition, Number(g.Offset))
+		c.Detail = Say("The member that reads {} partition {} commits only in its other partitions. Offset {} is waiting.", Name(g.Topic), g.Partition, Number(g.Offset))
 	} else {
 		c.Title = "Group " + g.ID + " is stuck at one record"
-		c.Detail = Say("A member has {} partition {} and does not get past offset {}.", Name(g.Topic), g.Partition, Number(g.Offset))
+		c.Detail = Say("The member that reads {} partition {} does not get past offset {}.", Name(g.Topic), g.Partition, Number(g.Offset))
 	}
 	if g.AlsoStuck > 0 {
-		c.Detail = c.Detail.and("It does not advance in {} either, so the record that stops it may be there.", Count(g.AlsoStuck, "other partition"))
+		c.Detail = c.Detail.and("The member is also stuck in {}, so the cause may be a record there instead.", Count(g.AlsoStuck, "other partition"))
 	}
 	c.Detail = c.Detail.and("The application may be retrying a record, have paused the partition, or commit rarely: see its log.")
 	c.Affects = append(c.Affects, Link{
@@ -187,7 +187,7 @@ func (g *Group) remedyForSlow() Text {
 	case g.Members == 0:
 		return Say(" It has no members, so its consumers have just stopped, or assign partitions to themselves. Check that they run.")
 	case missing > 0:
-		return Say(" {} would keep up if the partitions have similar loads.", Count(missing, "more member"))
+		return Say(" With {}, the group would keep up, if the partitions have similar loads.", Count(missing, "more member"))
 	case g.Members > g.Partitions && g.Partitions > 0:
 		return Say(" It has {} without a partition, so it needs more partitions or faster members.", Count(g.Members-g.Partitions, "member"))
 	}

@@ -37,7 +37,7 @@ func grownTopicCauses(brokers []Broker) (causes []Cause) {
 		}
 		causes = append(causes, Cause{
 			Kind: CoordinatorTopicGrown, Severity: Warning, Subject: t.topic, Title: "Partitions were added to " + t.topic,
-			Detail:  Say("Coordinators no longer find the stored state of some keys, whose number is {}. {}", keys, t.consequence),
+			Detail:  Say("Coordinators no longer find the stored state of {}. {}", Count(keys, "key"), t.consequence),
 			Command: Command(t.command),
 		})
 	}

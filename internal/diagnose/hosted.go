@@ -83,7 +83,7 @@ func ExposedServiceCause(l activity.ExposedListener) Cause {
 		c.Detail = Say("Passwords and tokens reach {} unencrypted.", Name(l.URL))
 		remedy = "Use https in its listeners (docs/guide/services.md)."
 	} else if l.Service == activity.ConnectService {
-		c.Detail = c.Detail.and("They can read and write files as its process.")
+		c.Detail = c.Detail.and("Through connectors, they can read and write files with the permissions of the worker.")
 	}
 	if l.Service == "metrics" {
 		remedy = "Set gregor.http.password, and use https in gregor.http.listener (docs/guide/security.md)."

@@ -38,7 +38,7 @@ func keyCauses(reporting []Broker) (causes []Cause) {
 	slices.Sort(unsafe)
 	return append(causes, Cause{
 		Kind: ConditionsUnsafe, Severity: Warning, Title: "A failure can undo conditional appends",
-		Detail: Say("The settings of {} allow the loss of acknowledged records, after which a second writer can meet the same condition.",
+		Detail: Say("The settings of {} allow the loss of acknowledged records, after which a second conditional append with the same condition can succeed.",
 			Name(List(slices.Compact(unsafe)))),
 		Command: Command("config set {} gregor.durable=true unclean.leader.election.enable=false", unsafe[0]),
 	})

@@ -37,7 +37,7 @@ func MemoryCauses(broker int32, m *activity.Memory) []Cause {
 
 	c := brokerCause(MemoryFull, broker, "Broker %d is near its memory limit",
 		Say("It uses {} of {}.", bytesize.Text(m.InUse), bytesize.Text(m.Limit)))
-	c = c.withRemedy("From {} on it refuses new partitions, and then groups, producers and connections: "+
+	c = c.withRemedy("Once it uses {}, it refuses new partitions, and later also new groups, producers and connections: "+
 		"raise the limit, add brokers, or delete topics and groups that are not needed.", bytesize.Text(m.Threshold))
 	if m.ClosedLogs > 0 {
 		c = brokerCause(MemoryFull, broker, "Broker %d has no memory for some of its partitions",
@@ -56,9 +56,9 @@ func memoryWaitCauses(broker int32, m *activity.Memory) []Cause {
 
 	w := m.LongestWait
 	c := brokerCause(MemoryWait, broker, "Work waits for memory on broker %d",
-		Say("Work of the use {} has been waiting for {}; the number of jobs is {}. The broker uses {} of {}: "+
+		Say("Memory for {} has been lacking for {}, with {} waiting. The broker uses {} of {}: "+
 			"look for clients and connectors that are slow, or raise the limit.",
-			Name(w.Use), Duration(w.Lasted), Number(w.Jobs), bytesize.Text(m.InUse), bytesize.Text(m.Limit)))
+			Name(w.Use), Duration(w.Lasted), Count(w.Jobs, "job"), bytesize.Text(m.InUse), bytesize.Text(m.Limit)))
 	c.Severity, c.Command = Warning, Command("doctor")
 	return []Cause{c}
 }

@@ -41,14 +41,14 @@ func metadataLossCauses(brokers []Broker) (causes []Cause) {
 	if len(holding) > 0 {
 		causes = append(causes, Cause{
 			Kind: RetentionHeld, Severity: Warning, Nodes: holding, Title: "Retention and compaction are held",
-			Detail:  Say("The disks fill meanwhile. A repair of the metadata holds them, because it may have undone a longer retention. Ending the hold deletes the records that the present settings do not keep, so check the settings of topics and brokers first."),
+			Detail:  Say("The brokers delete no records, so the disks fill. A repair of the metadata sets this hold, because the recovered settings may have a shorter retention than you had set. Ending the hold deletes the records that the present settings do not keep, so check the settings of topics and brokers first."),
 			Command: Command("config set brokers --unset gregor.retention.hold"),
 		})
 	}
 	if logs > 0 {
 		causes = append(causes, Cause{
 			Kind: LogsKept, Severity: Warning, Nodes: keeping, Title: "Brokers keep logs that the metadata have lost",
-			Detail:  Say("Their number is {}, and no client can read their records. Take them back into the cluster, or discard them.", Number(logs)),
+			Detail:  Say("No client can read the records of {}. Take the logs back into the cluster, or discard them.", Count(logs, "log")),
 			Command: Command("cluster kept list"),
 		})
 	}

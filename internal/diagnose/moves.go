@@ -30,12 +30,12 @@ func (f *Facts) moveCauses() (causes []Cause) {
 
 	for _, id := range slices.Sorted(maps.Keys(waiting)) {
 		c := brokerCause(MoveStuck, id, "Reassignments wait for broker %d",
-			Say("It is to get a replica of {}, and is down. They continue when it returns.", Name(List(waiting[id]))))
+			Say("The broker must receive a replica of {}, but is down. The reassignments continue when it returns.", Name(List(waiting[id]))))
 		if _, registered := inService[id]; !registered {
 			c.Severity, c.Affects = Problem, nil
-			c.Detail = Say("It is to get a replica of {}, and is not registered, so they cannot end.", Name(List(waiting[id])))
+			c.Detail = Say("The broker must receive a replica of {}, but is not registered, so the reassignments cannot finish.", Name(List(waiting[id])))
 		}
-		c.Detail = c.Detail.and("If it is lost, cancel them with gregor cluster balance --cancel.")
+		c.Detail = c.Detail.and("If the broker is lost, cancel them with gregor cluster balance --cancel.")
 		c.Command = Command("cluster status")
 		causes = append(causes, c)
 	}
@@ -59,7 +59,7 @@ func (b Broker) stuckMoveCause() Cause {
 	}
 
 	c := brokerCause(MoveStuck, b.ID, "Reassignments to broker %d do not advance",
-		Say("For minutes it has copied nothing of {} from {}.", Name(List(partitions)), List(leaders)))
+		Say("For several minutes the broker has copied no records of {} from {}.", Name(List(partitions)), List(leaders)))
 	c.Detail = c.Detail.and("Check its log, its disks, the network between them, and that a throttle is above the rate of the producers.")
 	c.Command = Command("cluster status")
 	return c

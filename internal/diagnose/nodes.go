@@ -107,7 +107,7 @@ func FileLimitCauses(process string, open, limit int64) []Cause {
 	}
 	c := Cause{
 		Kind: FileLimit, Severity: severity, Title: process + " may run out of file descriptors",
-		Detail: Say("{} of {} are in use. From {} on it accepts no clients.",
+		Detail: Say("{} of {} are in use. Once {} are in use, it accepts no more clients.",
 			Number(open), Number(limit), Number(descriptors.Limit(limit).Clients())),
 	}
 	return []Cause{c.withRemedy("Raise LimitNOFILE or ulimit -n to at least 65536, and restart it.")}
@@ -117,7 +117,7 @@ func FileLimitCauses(process string, open, limit int64) []Cause {
 func OpenListenerCause(listeners Name) Cause {
 	c := Cause{
 		Kind: ListenerOpen, Severity: Warning, Title: "A listener is open to everybody", Command: Command("doctor"),
-		Detail: Say("Whoever reaches {} may read and change everything without authentication.", listeners),
+		Detail: Say("Anybody who can connect to {} may read and change everything without authentication.", listeners),
 	}
 	return c.withRemedy("Turn on authentication and access control (docs/guide/security.md), unless you trust everybody on the network.")
 }

@@ -99,11 +99,11 @@ func (f *Facts) quorumCauses(now time.Time) (causes []Cause) {
 			continue
 		case q.OutOfContact(v, now) && (!v.LastFetch.IsZero() || q.Behind(v, now)):
 			c.Kind, c.Title = VoterBehind, fmt.Sprintf("Controller %d is out of contact", v.ID)
-			c.Detail = Say("The active controller does not hear from it, so the quorum survives one failure less. Check that it runs, and its network.")
+			c.Detail = Say("The active controller does not hear from it, so the quorum tolerates one failure fewer. Check that the controller runs, and check its network.")
 			c.Command = Command("cluster status")
 		case q.Behind(v, now):
 			c.Kind, c.Title = VoterBehind, fmt.Sprintf("Controller %d is behind", v.ID)
-			c.Detail = Say("It lacks {} of the metadata log, so the quorum survives one failure less. Check its disk and network.", Count(q.HighWatermark-max(v.End, 0), "record"))
+			c.Detail = Say("It lacks {} of the metadata log, so the quorum tolerates one failure fewer. Check its disk and network.", Count(q.HighWatermark-max(v.End, 0), "record"))
 			c.Command = Command("cluster status")
 		default:
 			continue
@@ -115,7 +115,8 @@ func (f *Facts) quorumCauses(now time.Time) (causes []Cause) {
 		causes = append(causes, Cause{
 			Kind: VoteLost, Severity: Warning, Subject: fmt.Sprint(id), Nodes: []int32{id}, Affects: page,
 			Title: fmt.Sprintf("Controller %d is not a voter", id),
-			Detail: Say("The quorum has {}, and would survive one more failure with this one. Add it, or stop it if it was removed on purpose.",
+			Detail: Say("The quorum has {}. With this controller as a voter, the quorum could lose one more node and keep its majority. "+
+				"Add the controller, or stop it if it was removed on purpose.",
 				Count(len(q.Voters), "voter")),
 			Command: Command("cluster replace-controller", id), Action: &Action{"Add the voter…", "promote", map[string]any{"node": id}},
 		})

@@ -157,7 +157,7 @@ func SessionCauses(sessions map[int32]time.Duration) []Cause {
 	}
 	c := Cause{
 		Kind: SessionTimeoutsDiffer, Severity: Warning, Nodes: ids, Title: "The controllers differ in broker.session.timeout.ms",
-		Detail: Say("It is {}. After a change of the active controller, a broker that was replaced can serve stale offsets.",
+		Detail: Say("The setting is {}. After a change of the active controller, a broker that was replaced can serve stale offsets.",
 			strings.Join(values, ", ")),
 	}
 	return []Cause{c.withRemedy("Set the same value on all controllers, and restart those that you have changed.")}

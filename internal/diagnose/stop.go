@@ -154,7 +154,7 @@ func (s Stop) String() string {
 	var effect string
 	switch harmed := s.Avoidable + s.Unavoidable; {
 	case harmed > 0:
-		effect = fmt.Sprintf("%s would go offline or below min.insync.replicas: %s that waiting would save, and %s with too few replicas",
+		effect = fmt.Sprintf("%s would go offline or below min.insync.replicas: %s whose replicas are down or behind, and %s with too few replicas",
 			Count(harmed, "partition"), Number(s.Avoidable), Number(s.Unavoidable))
 	case s.IsHarmless():
 		effect = "no partition would go offline or refuse writes"

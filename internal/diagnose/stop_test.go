@@ -91,5 +91,5 @@ func TestASilentVoterDoesNotCountForAStop(t *testing.T) {
 func TestAStopNamesBothCounts(t *testing.T) {
 	t.Parallel()
 	assert.Equal(t, "the answer", Stop{Node: 2, Avoidable: 1, Unavoidable: 32}.String(),
-		"Without node 2, 33 partitions would go offline or below min.insync.replicas: 1 that waiting would save, and 32 with too few replicas.")
+		"Without node 2, 33 partitions would go offline or below min.insync.replicas: 1 whose replicas are down or behind, and 32 with too few replicas.")
 }

@@ -56,7 +56,7 @@ func storeUnavailable(failing []Broker) Cause {
 	c.Severity, c.Subject = Problem, ""
 	c.Nodes = idsOf(failing)
 	c.Since, c.Command = first.Tier.Since, Command("tier status")
-	c.Detail = c.Detail.and("Until then nothing is uploaded, local segments are kept, and older records cannot be read.")
+	c.Detail = c.Detail.and("Until the store works again, nothing is uploaded, local segments are kept, and older records cannot be read.")
 	c.Detail = withDiskForecast(c.Detail, failing)
 	return c
 }

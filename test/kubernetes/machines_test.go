@@ -152,7 +152,7 @@ func (r *release) awaitReturn(t *testing.T) {
 	staleName := false
 	eventually(t, "the broker's return", func() error {
 		status, err := r.try(gregor + "cluster status --check 2>&1")
-		staleName = staleName || strings.Contains(status, "does not lead to it")
+		staleName = staleName || strings.Contains(status, "does not resolve to its address")
 		if strings.Contains(status, "MTU") {
 			t.Errorf("the status blames the network:\n%s", status)
 		}

@@ -77,7 +77,7 @@ func Command(e *command.Env) *cobra.Command {
 	f.StringArrayVar(&a.prune.prefixes, "prefix", nil, "beginning of the names that --prune may delete; may be repeated")
 	f.BoolVarP(&a.prune.confirmed, "yes", "y", false, "do not ask before --prune deletes")
 	f.DurationVar(&a.patience, "wait", 0, "how long to wait for a cluster that does not answer yet, or has too few brokers")
-	f.StringVar(&a.loginBrokers, "login-brokers", "", "listener with SCRAM at which to compare passwords; without it that of the connection")
+	f.StringVar(&a.loginBrokers, "login-brokers", "", "listener with SCRAM at which to compare passwords; by default, the listener of the connection")
 	f.StringVar(&a.loginFile, "login-config", "", "file of client properties for that listener (bootstrap.servers, security.protocol, ssl.*)")
 	_ = cmd.MarkFlagRequired("file")
 	return cmd
@@ -127,7 +127,7 @@ func (a *applier) load() error {
 		return err
 	}
 	for _, path := range files.skipped {
-		fmt.Fprintf(a.Env.Err, "warning: %s is not read, because of how its name ends\n", command.EscapeControls(path))
+		fmt.Fprintf(a.Env.Err, "warning: %s is not read, because of its file extension\n", command.EscapeControls(path))
 	}
 
 	a.file, err = readFiles(files.paths, a.Env.In)

@@ -171,13 +171,13 @@ func TestPrune(t *testing.T) {
 	}
 	slow := me
 	slow.beforeInput = func() { setReadOnly("true") }
-	slow.expect("y\n", prune, false, "has changed since the question")
+	slow.expect("y\n", prune, false, "has changed since you were asked")
 	setReadOnly("false")
 	slow.beforeInput = func() {
 		root.expect("topics: [{name: s.old, absent: true}]", "apply -f -", true, "Applied")
 		setReadOnly("false")
 	}
-	slow.expect("y\n", prune, false, "has changed since the question")
+	slow.expect("y\n", prune, false, "has changed since you were asked")
 
 	me.expect("y\n", prune, true, "Applied 3 changes")
 	me.expect("", prune+" --check", true, "Nothing to change.")

@@ -43,8 +43,8 @@ func (a *applier) tryLogins(ctx context.Context, users map[string]admin.User) (m
 	}
 
 	if someUnknown {
-		fmt.Fprintln(a.Env.Err, "warning: passwords count as different, because this listener has no SCRAM login to compare them by; "+
-			"name one that has with --login-brokers")
+		fmt.Fprintln(a.Env.Err, "warning: passwords count as different, because comparing them needs a listener with SCRAM; "+
+			"name one with --login-brokers")
 	}
 	return logins, nil
 }

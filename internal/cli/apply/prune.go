@@ -155,13 +155,13 @@ func (a *applier) confirmPruning(ctx context.Context, p plan.Plan) error {
 		return err
 	}
 	if !slices.Equal(prunedNames(fresh), names) || !slices.Equal(fresh.DeletedIDs, p.DeletedIDs) {
-		return errors.New("what --prune would delete has changed since the question; run the command again")
+		return errors.New("what --prune would delete has changed since you were asked to confirm; run the command again")
 	}
 	isSame := func(a, b plan.Change) bool {
 		return a.Kind == b.Kind && a.Name == b.Name && slices.Equal(a.Details, b.Details)
 	}
 	if !slices.EqualFunc(fresh.Changes, p.Changes, isSame) {
-		return errors.New("the plan has changed since the question; run the command again")
+		return errors.New("the plan has changed since you were asked to confirm; run the command again")
 	}
 	return nil
 }

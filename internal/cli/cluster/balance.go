@@ -92,7 +92,7 @@ func newClusterBalance(c *command.Connection) *cobra.Command {
 	_ = cmd.RegisterFlagCompletionFunc("topic", c.CompleteTopics)
 	f.IntVar(&t.batch, "batch", 20, "how many partitions are moved at a time")
 	f.StringVar(&t.throttle, "throttle", "50MiB", "bytes per second that a broker may copy, 0 for no limit")
-	f.IntVar(&t.slack, "slack", 10, "how many percent more than the mean a disk may hold before partitions are exchanged")
+	f.IntVar(&t.slack, "slack", 10, "the percentage by which a disk may exceed the mean before partitions are exchanged")
 	return cmd
 }
 

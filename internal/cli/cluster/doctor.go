@@ -65,7 +65,7 @@ func Doctor(e *command.Env) *cobra.Command {
 		Use: "doctor", Short: "find what keeps clients and brokers from working", Args: cobra.NoArgs,
 		Long: "Check for common problems: a broker that cannot be reached, or that advertises an address\n" +
 			"that clients cannot reach; a lost majority; a broker that is cut off; a disk that is full, slow\n" +
-			"or hangs; a wrong clock; a low limit of open files; damaged segments; access for everybody.\n" +
+			"or hangs; a wrong clock; a low limit of open files; damaged segments; access without authentication.\n" +
 			"Each finding says what to do, and a check that could not be made is a warning that says unknown.\n" +
 			"Checks that pass are only counted, unless you give --all or --json. The exit status is 1 if there is a problem.",
 		Example: "  gregor doctor\n  gregor doctor -b broker.example.com:9092 --data /var/lib/gregor",

@@ -123,7 +123,7 @@ func tablesFinding(connector string, samples []store.BacklogSample, now time.Tim
 	for task, b := range samples {
 		since := now.Sub(time.UnixMilli(b.At))
 		if b.Age < 0 || since.Abs() > 3*store.BacklogInterval {
-			return unknownTables(connector, fmt.Sprintf("task %d has not reported lately what its tables lack", task))
+			return unknownTables(connector, fmt.Sprintf("task %d has not reported recently whether its tables are up to date", task))
 		}
 		if b.HasGap {
 			return named(check, diagnose.Tables{Connector: connector, Task: task, Gap: b.GapNote()}.Causes(now)...)[0]

@@ -50,7 +50,7 @@ func TestConnectClusterWithoutKnownTopicsIsUnknown(t *testing.T) {
 // TestTheBacklogOfTablesReachesDoctor follows it from the task's report through the record in the status topic.
 func TestTheBacklogOfTablesReachesDoctor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const ok, unknown = "ok  tables of connector lake: 20s ago, ", "warning  tables of connector lake: unknown: task 1 has not reported lately what its tables lack"
+		const ok, unknown = "ok  tables of connector lake: 20s ago, ", "warning  tables of connector lake: unknown: task 1 has not reported recently whether its tables are up to date"
 		const late = "warning connector_behind connector lake: The oldest record that task 1 has not written to its table is 7m0s old."
 		for _, c := range []struct {
 			state         tablesink.State

@@ -46,7 +46,7 @@ func checkJavaGroup(ctx context.Context, cl *kgo.Client, all kadm.TopicDetails, 
 		return unknown("no worker of the group runs")
 	}
 
-	reason := "no topic that is named like X-configs, beside X-status, has their reports"
+	reason := "their reports are in no pair of topics with names like X-configs and X-status"
 	for _, pair := range connectTopics(all) {
 		if strings.HasSuffix(pair.configs, javaConfigsSuffix) {
 			continue
@@ -80,7 +80,7 @@ func javaFindings(s store.Snapshot, members []string) (list []Finding) {
 		case r.State != store.JavaReady:
 			list = append(list, unknownFinding(check, command.EscapeControls(r.Problem)))
 		default:
-			found := "runs on Java " + command.EscapeControls(r.Java) + " and has joined its group; its files match their sums"
+			found := "runs on Java " + command.EscapeControls(r.Java) + " and has joined its group; its files match their checksums"
 			list = append(list, Finding{Check: check, State: stateOK, Found: found})
 		}
 	}

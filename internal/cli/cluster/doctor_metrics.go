@@ -36,7 +36,7 @@ func serverFindings(page, addr string, isDefault bool, cluster clusterSeen) (lis
 	case cluster.reportsFiles && (isDefault || isBroker): // The verdict has the limits of all brokers.
 	case isForeign:
 		list = append(list, shellFileLimit("; the server at "+addr+
-			" belongs to another cluster, or is no broker in service (name the right one with --metrics)"))
+			" belongs to another cluster, or is not a running broker (name the right one with --metrics)"))
 	default:
 		list = append(list, serverFileLimit(page, addr))
 	}

@@ -55,7 +55,7 @@ func recordFindings(s *observe.Snapshot, causes []diagnose.Cause) (list []Findin
 		}
 	}
 	if len(records) == 0 {
-		records = []Finding{{Check: recordsCheck, State: stateOK, Found: "no broker reports any on its disks"}}
+		records = []Finding{{Check: recordsCheck, State: stateOK, Found: "no broker reports damaged records on its disks"}}
 	}
 	return append(list, limited(records)...)
 }

@@ -51,9 +51,9 @@ func newKeptAdopt(c *command.Connection) *cobra.Command {
 		},
 	}
 
-	cmd.Flags().StringVar(&a.as, "as", "", "name for the topic, if its own has been used again")
+	cmd.Flags().StringVar(&a.as, "as", "", "new name for the topic, if another topic now has its former name")
 	cmd.Flags().StringArrayVarP(&a.settings, "config", "c", nil, "configuration of the topic as name=value; may be repeated")
-	cmd.Flags().BoolVar(&a.replace, "replace", false, "also replace partitions that have records; their logs become kept ones")
+	cmd.Flags().BoolVar(&a.replace, "replace", false, "also replace partitions that have records; their present logs are then kept aside in turn")
 	cmd.Flags().BoolVar(&a.incomplete, "incomplete", false, "go on without the logs of brokers that are missing; partitions without any are empty")
 	return cmd
 }
@@ -86,7 +86,7 @@ func (a *keptAdopt) run(ctx context.Context, cl *kgo.Client) (err error) {
 		a.advise()
 	}
 	if len(a.refused) > 0 {
-		return fmt.Errorf("partitions %s of %s have records of their own, so their kept logs stay kept: add --replace, or discard them",
+		return fmt.Errorf("partitions %s of %s have records of their own, so their kept logs were not adopted: add --replace, or discard them",
 			command.JoinIDs(a.refused), a.request.Name)
 	}
 	return nil

@@ -25,7 +25,7 @@ func TestTopicsWithOneReplicaAreNamedAndRaisedUnderLoad(t *testing.T) {
 
 	assert.Must(admin.CreateTopic(t.Context(), 3, 1, nil, "jobs"))
 	assert.Must(admin.CreateTopic(t.Context(), 3, 2, nil, "pairs"))
-	const unavoidable = `Without node \d, 3 partitions would .*: 0 that waiting would save, and 3 with too few replicas\. `
+	const unavoidable = `Without node \d, 3 partitions would .*: 0 whose replicas are down or behind, and 3 with too few replicas\. `
 	o.settled(`(` + unavoidable + `){3}.* A partition of jobs is offline while its broker is stopped.*` +
 		`Add replicas\. To do so, run: gregor cluster balance --topic jobs --replicas 3 --execute`)
 	o.await("status --check --json", `"node": 3, "avoidable": 0, "unavoidable": 3 .* "trouble": \[\].*--topic jobs --replicas 3 --execute.* OK$`)
@@ -42,7 +42,7 @@ func TestTopicsWithOneReplicaAreNamedAndRaisedUnderLoad(t *testing.T) {
 	ended := make(chan string, 1)
 	go func() { ended <- o.output(ctx, "balance --replicas 3 --throttle 1KiB --execute") }()
 	// Empty partitions may wait for the throttle too.
-	o.await("status --check", `[1-9] that waiting would save, and 0 with .* being moved.* of 8 MiB .* FAILED`)
+	o.await("status --check", `[1-9] whose replicas are down or behind, and 0 with .* being moved.* of 8 MiB .* FAILED`)
 
 	limited, cancel := context.WithTimeout(t.Context(), await.Limit)
 	defer cancel()

@@ -94,11 +94,12 @@ func newClusterStatus(c *command.Connection) *cobra.Command {
 		Long: "Show the brokers of a cluster with their leaders, replicas and disk use; the\n" +
 			"controllers; the progress of moves; and every partition without a leader or with\n" +
 			"replicas that are not in sync, with the reason. It also counts the partitions that would go\n" +
-			"offline or refuse writes if a node stopped. Only those that waiting would save fail --check.\n\n" +
+			"offline or refuse writes if a node stopped. Of those, only the ones whose replicas are down or\n" +
+			"behind fail --check.\n\n" +
 			"With --check the exit status is 1 unless every broker and voter is up, every partition\n" +
 			"has a leader and all its replicas in sync, and the nodes and their disks have none of\n" +
-			"the problems that gregor doctor names. What an update may have to repair does not count:\n" +
-			"the store, and little free memory, files or space. Nor do connectors and applications.\n" +
+			"the problems that gregor doctor names. Faults that an update may be meant to repair do not count:\n" +
+			"a failing store, or little free memory, files or space. Nor do faults of connectors and applications.\n" +
 			"It is also 1 if topics are hidden from the user, unless --visible-only is given, and always\n" +
 			"while the controllers have no majority. Do not use --visible-only to decide whether a\n" +
 			"broker may be stopped.",

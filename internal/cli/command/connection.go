@@ -64,9 +64,9 @@ const DefaultBroker = "localhost:9092"
 // AddBrokerFlags adds the flags for the brokers' addresses.
 func (c *Connection) AddBrokerFlags(cmd *cobra.Command) *cobra.Command {
 	f := cmd.PersistentFlags()
-	f.StringVarP(&c.Brokers, "brokers", "b", "", "brokers to connect to, host or host:port with commas between; without it bootstrap.servers of --client-config or of the profile, $KAFKA_BROKERS or "+DefaultBroker)
+	f.StringVarP(&c.Brokers, "brokers", "b", "", "brokers to connect to, host or host:port with commas between; by default, bootstrap.servers of --client-config or of the profile, $KAFKA_BROKERS or "+DefaultBroker)
 	f.StringVar(&c.File, "client-config", "", "file of Kafka client properties (bootstrap.servers, security.protocol, sasl.*, ssl.*)")
-	f.StringVar(&c.Profile, "profile", "", "profile that gregor login has saved; without connection flags $KAFKA_PROFILE or the one in use")
+	f.StringVar(&c.Profile, "profile", "", "profile that gregor login has saved; if no connection flag is given, the default is $KAFKA_PROFILE or the one in use")
 	c.AddPropertyFlag(f)
 	_ = cmd.RegisterFlagCompletionFunc("profile", c.CompleteProfiles) // fails only for an unknown flag
 	return cmd

@@ -19,7 +19,7 @@ import (
 )
 
 // WorkerURLHelp is the help of the flag --url, up to the default address.
-const WorkerURLHelp = "a worker's REST API; without it " + client.ConnectURLProperty +
+const WorkerURLHelp = "a worker's REST API; by default, " + client.ConnectURLProperty +
 	" of --client-config or of the profile, $KAFKA_CONNECT_URL or "
 
 // WorkerClient is serviceClient for the Connect worker of the cluster. Its address is the given one, or

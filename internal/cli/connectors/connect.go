@@ -31,7 +31,7 @@ func Commands(e *command.Env) []*cobra.Command {
 		addURLFlag(cmd, &c.address)
 		f := cmd.Flags()
 		f.StringVar(&c.File, "client-config", "", "file of Kafka client properties with the user, password and certificates")
-		f.StringVar(&c.Profile, "profile", "", "profile that gregor login has saved; without it $KAFKA_PROFILE or the one in use")
+		f.StringVar(&c.Profile, "profile", "", "profile that gregor login has saved; by default, $KAFKA_PROFILE or the one in use")
 		c.AddPropertyFlag(f)
 		f.BoolVar(&c.JSON, "json", false, "print JSON, for programs")
 		_ = cmd.RegisterFlagCompletionFunc("profile", c.CompleteProfiles)
@@ -42,7 +42,7 @@ func Commands(e *command.Env) []*cobra.Command {
 func addURLFlag(cmd *cobra.Command, address *string) {
 	help := command.WorkerURLHelp
 	if cmd.Name() == "install" || cmd.Name() == "uninstall" {
-		help = "the REST API of this machine's worker; without it $KAFKA_CONNECT_URL or "
+		help = "the REST API of this machine's worker; by default, $KAFKA_CONNECT_URL or "
 	}
 	cmd.Flags().StringVar(address, "url", "", help+server.DefaultURL)
 }

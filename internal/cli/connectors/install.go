@@ -79,7 +79,7 @@ func connectInstall(e *command.Env) *cobra.Command {
 		" is asked last; without any, mvn downloads the files")
 	addURLFlag(cmd, &in.workerURL)
 	f.BoolVar(&in.force, "force", false, "do not ask the worker whether connectors use a class that an upgrade drops")
-	f.StringVar(&in.javaHome, "java-home", "", "Java with which the classes are checked; without it $JAVA_HOME or the one on the PATH")
+	f.StringVar(&in.javaHome, "java-home", "", "Java with which the classes are checked; by default, $JAVA_HOME or the one on the PATH")
 	f.StringVar(&in.request.SHA256, "sha256", "", "checksum that the archive or jar must have")
 	f.StringVar(&in.request.Name, "name", "", "name of the installed plug-in; one of that name is replaced")
 	f.StringArrayVar(&in.request.Libraries, "add", nil, "path or coordinates of a library that the plug-in needs, such as a driver; may be repeated")
@@ -91,7 +91,7 @@ func connectInstall(e *command.Env) *cobra.Command {
 }
 
 func addDirFlag(cmd *cobra.Command, dir *string) {
-	cmd.Flags().StringVar(dir, "dir", "", "directory of Java plug-ins, the worker's gregor.connect.java.dir; without it $"+plugindir.Variable+
+	cmd.Flags().StringVar(dir, "dir", "", "directory of Java plug-ins, the worker's gregor.connect.java.dir; by default, $"+plugindir.Variable+
 		", "+plugindir.SystemDir+" if that exists, or gregor/java in the user's configuration directory")
 }
 

@@ -63,7 +63,7 @@ func TopicTable(c *command.Connection) *cobra.Command {
 	f := cmd.Flags()
 	f.BoolVar(&t.upsert, "upsert", false, "keep a row for each key; --upsert=false keeps one for each record")
 	f.StringVar(&t.period, "partition-by", "", "partition the table by the day or the hour of the records' timestamps")
-	f.StringVar(&t.name, "name", "", "name of the connector; without it TOPIC-table")
+	f.StringVar(&t.name, "name", "", "name of the connector; by default, TOPIC-table")
 	f.StringArrayVar(&t.pairs, "set", nil, "NAME=VALUE of another setting of iceberg-sink; may be repeated")
 	f.StringVarP(&t.registry.URL, "registry", "r", "", "URLs of the schema registry, if it does not run beside the worker")
 	addURLFlag(cmd, &t.worker.address)

@@ -132,7 +132,7 @@ func TestStorage(t *testing.T) {
 
 	for _, id := range []string{" ", "id ", "id\n", `a\b`, "ü"} {
 		_, err := Read(files{}.input("CLUSTER_ID=" + id))
-		assert.Result(t, id, "", err, "error: is no id of a cluster")
+		assert.Result(t, id, "", err, "error: is not a cluster id")
 	}
 }
 

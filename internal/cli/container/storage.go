@@ -52,7 +52,7 @@ func (n *node) chooseStorage() error {
 	}
 	n.ClusterID = cmp.Or(n.env["CLUSTER_ID"], stored, byDefault)
 	if n.ClusterID != stored && !clusterID().MatchString(n.ClusterID) {
-		return fmt.Errorf("CLUSTER_ID=%q is no id of a cluster; gregor kafka-storage random-uuid makes one", n.ClusterID)
+		return fmt.Errorf("CLUSTER_ID=%q is not a cluster id; gregor kafka-storage random-uuid makes one", n.ClusterID)
 	}
 	return nil
 }

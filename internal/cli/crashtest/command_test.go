@@ -156,7 +156,7 @@ func TestVerdicts(t *testing.T) {
 		text          string
 	}{
 		{"--scenario write-refused", "dead-letters", 0, "sent to another topic: "},
-		{"--scenario write-refused", "alarms", 2, "may be no dead letter: topic alarms, value a write failed"},
+		{"--scenario write-refused", "alarms", 2, "may not be a dead letter: topic alarms, value a write failed"},
 		{"--scenario second-instance", "brief-twin", 2, "left out: two copies"},
 		{"--scenario write-refused", "login", 2, "tried to log in"},
 		{"--scenario killed-after-commit", "share hasty", 1, "killed-after-commit: lost"},
@@ -166,7 +166,7 @@ func TestVerdicts(t *testing.T) {
 		{"--scenario killed-after-commit", "stamped", 2, "two runs without faults gave different output"},
 		{"--scenario killed-after-commit", "timed", 0, "the records in invoices differ in the field at, so only the rest is compared"},
 		{"--scenario killed-after-commit", "timed hasty", 1, "killed-after-commit: lost"},
-		{"--scenario killed-after-commit", "dated", 2, "unknown: the output has changed, but so has that of a further run without faults"},
+		{"--scenario killed-after-commit", "dated", 2, "unknown: the output has changed, but it also changed in a further run without faults"},
 		{"--scenario split-then-killed --topic orders=1", "gives-up", 2, "sent no further write to invoices"},
 		{"--scenario killed-after-commit --timeout 1m", "groupless", 2, "reads its input without a group: it has named none within 6s"},
 		{"--scenario killed-after-commit,second-instance", "listens=" + assert.Must(freeport.Addr()), 0, "left out: two copies"},
@@ -197,7 +197,7 @@ func TestMissingOutputInEitherOfTwoRunsIsReported(t *testing.T) {
 	} {
 		t.Run(run, func(t *testing.T) {
 			t.Parallel()
-			call(t, orders(t), flags("--scenario write-refused"), app(traits...)).want(t, 2, "may be no dead letter")
+			call(t, orders(t), flags("--scenario write-refused"), app(traits...)).want(t, 2, "may not be a dead letter")
 		})
 	}
 }

@@ -78,8 +78,8 @@ func (r *run) killInstances() {
 }
 
 // errSurvived is the failure of a run whose application is not among the processes of its command.
-var errSurvived = errors.New("the application's connections stayed open after its command had been ended, so a process of it " +
-	"lives on. Start the application itself, and not through Docker, Gradle's daemon or another service")
+var errSurvived = errors.New("the application's connections stayed open after its command had been ended, so one of its " +
+	"processes is still running. Start the application itself, and not through Docker, Gradle's daemon or another service")
 
 // end kills what is left of the instances, and waits for the requests that they have left at the broker. Their connections must end
 // within the limit, or the application has had the chance to finish its work.

@@ -69,7 +69,7 @@ func TestAnApplicationBeyondTheKillIsUnknownAndSpared(t *testing.T) {
 	assert.Must(queue.WriteString("end\n"))
 	service.Wait()
 	queue.Close()
-	o.want(t, 2, "killed-after-commit: unknown: the application's connections stayed open", "a process of an earlier scenario lives on")
+	o.want(t, 2, "killed-after-commit: unknown: the application's connections stayed open", "a process of an earlier scenario is still running")
 
 	var state syscall.WaitStatus
 	if id, _ := syscall.Wait4(latest.Process.Pid, &state, syscall.WNOHANG, nil); id > 0 && state.Signaled() {

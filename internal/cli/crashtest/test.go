@@ -247,7 +247,7 @@ func (t *test) confirmChanges(ctx context.Context, results []result) {
 		return
 	}
 
-	doubt := "the output has changed, but so has that of a further run without faults"
+	doubt := "the output has changed, but it also changed in a further run without faults"
 	if err != nil {
 		doubt = "the output has changed, but a further run without faults has failed: " + err.Error()
 	}
@@ -302,7 +302,7 @@ const firstAttempt = 1
 // attempt runs a scenario once, and tells whether another attempt would show no more.
 func (t *test) attempt(ctx context.Context, s scenario, number int) (res result, isFinal bool) {
 	if t.parallel == 1 && t.hasSurvivor.Load() {
-		const doubt = "a process of an earlier scenario lives on, and could use this one's port or output"
+		const doubt = "a process of an earlier scenario is still running, and could use this one's port or output"
 		return result{Scenario: s.name, Verdict: verdict.Verdict{Kind: verdict.Unknown, Detail: doubt}}, true
 	}
 

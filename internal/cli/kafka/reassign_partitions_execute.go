@@ -235,7 +235,8 @@ func (t *reassignTool) moveDirs(ctx context.Context, dirs map[reassign.Replica]s
 			return nil
 		}
 		if !time.Now().Before(deadline) {
-			return &terseError{fmt.Sprintf("Timed out before log directory %s could be started for: %s", plural.Noun(len(left), "move"), java.CommaList(reassign.SortedReplicas(left)))}
+			return &terseError{fmt.Sprintf("Timed out before log directory %s could be started for: %s",
+				plural.Noun(len(left), "move"), java.CommaList(reassign.SortedReplicas(left)))}
 		}
 		if err := wait.Sleep(ctx, 100*time.Millisecond); err != nil {
 			return err

@@ -26,7 +26,7 @@ func Command(e *command.Env) *cobra.Command {
 	cmd.AddCommand(
 		linkCheck(c), linkCreate(c), linkStatus(c), linkSync(c),
 		linkChange(c, linkstatus.Pause, "pause NAME [TOPIC...]", "stop copying, for a whole link or for some mirrors", "paused"),
-		linkChange(c, linkstatus.Resume, "resume NAME [TOPIC...]", "continue copying, and give up a promotion that waits", "resumed"),
+		linkChange(c, linkstatus.Resume, "resume NAME [TOPIC...]", "continue copying, and cancel a promotion that is still waiting", "resumed"),
 		linkAlter(c), linkPromote(c), linkFailover(c), linkCopyAccess(c),
 		linkChange(c, linkstatus.Delete, "delete NAME", "delete a link that has no mirrors left; promoted topics stay", "deleted"),
 	)

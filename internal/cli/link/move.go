@@ -25,7 +25,7 @@ func linkSync(c *command.Connection) *cobra.Command {
 	var stopped bool
 	cmd := &cobra.Command{
 		Use: "sync NAME [GROUP...]", Short: "wait until the present records and offsets of the source are copied", Args: cobra.MinimumNArgs(1),
-		Long: "Wait for a round of the link that begins now, and for first copies. Run it between stopping a\n" +
+		Long: "Wait until the link has copied what the source has now, including new topics. Run it between stopping a\n" +
 			"group in the source and starting it here. With groups, it fails unless each of them can move.\n" +
 			"Without groups, it fails if the link covers a topic that it does not copy.",
 		Example: "  gregor link sync old\n  gregor link sync old billing && start-billing",
@@ -72,7 +72,7 @@ func (l *linkClient) sync(ctx context.Context, groups []string, stopped bool, un
 // stillBehind returns what another round may bring for the named groups, or for the whole link.
 func stillBehind(status *linkstatus.Link, groups []string, stopped bool) string {
 	if status.OffsetsCopied.IsZero() {
-		return "another broker has taken over its rounds"
+		return "another broker has taken over the link"
 	}
 	for _, g := range status.Groups {
 		behind := g.State == linkstatus.GroupBehind && g.Doubt == ""
@@ -139,7 +139,7 @@ func chosenMirrors(status *linkstatus.Link, names []string) ([]linkstatus.Mirror
 	for _, name := range names {
 		m := status.Mirror(name)
 		if m == nil {
-			return nil, fmt.Errorf("topic %s is no mirror of link %s (see gregor link status)", name, status.Name)
+			return nil, fmt.Errorf("topic %s is not a mirror of link %s (see gregor link status)", name, status.Name)
 		}
 		mirrors = append(mirrors, *m)
 	}
@@ -172,7 +172,7 @@ func linkPromote(c *command.Connection) *cobra.Command {
 		},
 	}
 	cmd.Flags().DurationVar(&timeout, "timeout", time.Minute, "how long to wait for the last records")
-	cmd.Flags().BoolVar(&waiver.Stopped, "stopped", false, "the producers have stopped: do not wait for a silence in the source")
+	cmd.Flags().BoolVar(&waiver.Stopped, "stopped", false, "the producers have stopped: do not wait until the source has had no writes for a while")
 	cmd.Flags().BoolVar(&waiver.Redeliver, "redeliver", false, "accept that share groups get finished records again")
 	return cmd
 }
@@ -300,7 +300,7 @@ func (l *linkClient) failover(ctx context.Context, names []string, confirmed boo
 		fmt.Fprintln(l.Env.Err, command.EscapeControls(line))
 	}
 	if names := promotable(before, mirrors); len(names) > 0 {
-		fmt.Fprintf(l.Env.Err, "The source answered the last round. While it runs, gregor link promote loses nothing of %s.\n",
+		fmt.Fprintf(l.Env.Err, "The source answered the link's last requests. While the source runs, gregor link promote loses nothing of %s.\n",
 			strings.Join(names, ", "))
 	}
 	if !confirmed {
@@ -395,7 +395,7 @@ func (l *linkClient) confirmFailover(ctx context.Context, shown *linkstatus.Link
 		return err
 	}
 	if name := changedMirror(shown, now, mirrors); name != "" {
-		return fmt.Errorf("nothing was changed, because the state of %s or of its source has changed since the question; run the command again", name)
+		return fmt.Errorf("nothing was changed, because the state of %s or of its source has changed since you were asked to confirm; run the command again", name)
 	}
 	return nil
 }

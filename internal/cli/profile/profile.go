@@ -40,7 +40,7 @@ func (d Dir) Check(name string) error {
 		return errors.New("there is no directory for profiles; set KAFKA_PROFILE_DIR")
 	}
 	if !validName().MatchString(name) {
-		return fmt.Errorf("%.80q is no name for a profile: use up to 64 letters, digits and .-_, and begin with a letter or digit", name)
+		return fmt.Errorf("%.80q is not a valid name for a profile: use up to 64 letters, digits and .-_, and begin with a letter or digit", name)
 	}
 	return vfs.CheckNotReserved(vfs.OS(), d.join(name+suffix))
 }

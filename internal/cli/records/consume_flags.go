@@ -73,7 +73,7 @@ func Consume(e *command.Env) *cobra.Command {
 	f.Bool("from-beginning", false, "the same as --from start, which is the default")
 	f.StringVar(&flags.until, "until", "end", "where to stop; the record at that offset or time is not printed")
 	f.IntVar(&c.last, "last", 0, "print only the newest N records of each topic, the oldest of them first")
-	f.Int32SliceVarP(&c.partitions, "partition", "p", nil, "partitions to read, with commas between; without it all")
+	f.Int32SliceVarP(&c.partitions, "partition", "p", nil, "partitions to read, with commas between; by default, all partitions")
 	f.StringVarP(&c.group, "group", "g", "", "consumer group to read as, and to commit for unless -X enable.auto.commit=false is given")
 	f.BoolVar(&c.share, "share", false, "the group is a share group: take records as from a queue, and accept those that are printed")
 	f.IntVarP(&c.limit, "number", "n", 0, "stop after so many records; 0 for no limit")

@@ -25,8 +25,8 @@ func (p *protoFlags) add(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVar(&p.file, "proto", "", "print Protobuf values as JSON, with this .proto file instead of a registry")
 	f.StringVar(&p.message, "message", "", "with --proto, the message of the values; needed if the file has several")
-	f.StringVar(&p.keyMessage, "key-message", "", "with --proto, the message of the keys; without it keys are not decoded")
-	f.StringArrayVarP(&p.importDirs, "proto-path", "I", nil, "directory with the imports of --proto; may be repeated; without it the file's directory and the current one")
+	f.StringVar(&p.keyMessage, "key-message", "", "with --proto, the message of the keys; without this flag, keys are not decoded")
+	f.StringArrayVarP(&p.importDirs, "proto-path", "I", nil, "directory with the imports of --proto; may be repeated; by default, the file's directory and the current one")
 	_ = cmd.MarkFlagFilename("proto", "proto")
 	_ = cmd.MarkFlagDirname("proto-path")
 }

@@ -29,7 +29,7 @@ func (s *schemaFlags) add(cmd *cobra.Command, subjects cobra.CompletionFunc) {
 	f.BoolVar(&s.reencode, "reencode", false, "with --jsonl, encode keyDecoded and valueDecoded with the registry's schemas, in place of the bytes")
 	f.StringVar(&s.key, "key-schema", "", "encode keys with this schema: SUBJECT, SUBJECT:VERSION or an id")
 	f.StringVar(&s.value, "value-schema", "", "encode values with this schema: SUBJECT, SUBJECT:VERSION or an id")
-	f.StringVar(&s.message, "message", "", "name of the values' Protobuf message; without it the one that a value names, or else the first")
+	f.StringVar(&s.message, "message", "", "name of the values' Protobuf message; by default, the one that a value names, or else the first")
 	_ = cmd.RegisterFlagCompletionFunc("key-schema", subjects)
 	_ = cmd.RegisterFlagCompletionFunc("value-schema", subjects)
 }

@@ -36,9 +36,9 @@ type RegistryConnection struct {
 
 func (c *RegistryConnection) addRegistryFlags(cmd *cobra.Command) {
 	f := cmd.PersistentFlags()
-	f.StringVarP(&c.URL, "registry", "r", "", "URLs of the registry; without it schema.registry.url of --client-config or of the profile, $SCHEMA_REGISTRY_URL or "+defaultRegistry)
+	f.StringVarP(&c.URL, "registry", "r", "", "URLs of the registry; by default, schema.registry.url of --client-config or of the profile, $SCHEMA_REGISTRY_URL or "+defaultRegistry)
 	f.StringVar(&c.File, "client-config", "", "file of client properties (schema.registry.url, basic.auth.user.info, bearer.auth.token, schema.registry.ssl.*)")
-	f.StringVar(&c.Profile, "profile", "", "profile that gregor login has saved; without --client-config $KAFKA_PROFILE or the one in use")
+	f.StringVar(&c.Profile, "profile", "", "profile that gregor login has saved; if --client-config is not given, the default is $KAFKA_PROFILE or the one in use")
 	c.AddPropertyFlag(f)
 	f.BoolVar(&c.JSON, "json", false, "print JSON, for programs")
 }
@@ -105,7 +105,7 @@ func ExplainRegistryError(err error) error {
 // AddClusterRegistryFlag adds the flag of clusterRegistry, which implies another flag.
 func (c *RegistryConnection) AddClusterRegistryFlag(cmd *cobra.Command, implied string) {
 	cmd.Flags().StringVarP(&c.URL, "registry", "r", "", "URLs of the schema registry; implies "+implied+
-		"; without it schema.registry.url of --client-config or of the profile, $SCHEMA_REGISTRY_URL or port 8081 of the first broker's host")
+		"; by default, schema.registry.url of --client-config or of the profile, $SCHEMA_REGISTRY_URL or port 8081 of the first broker's host")
 }
 
 // ClusterRegistry returns the registry for the records of the cluster. If none is named, it is the one beside the first

@@ -36,9 +36,9 @@ func newConnectReplay(e *command.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "replay CONNECTOR|FILE", Short: "send the dead-letter records of a connector again, each once", Args: cobra.ExactArgs(1),
 		Long: "Send dead-letter records again after their cause is fixed. Without --execute they are only counted.\n\n" +
-			"A sink's are appended to the partitions they came from. Gregor's other sinks skip these copies;\n" +
-			"all other consumers get them. A source's pass through its transforms and converters to their topics.\n" +
-			"The connector is a worker's, by name, or that of a file as for gregor connect run.",
+			"The records of a sink are appended to the partitions they came from. Gregor's other sinks skip these copies;\n" +
+			"all other consumers get them. The records of a source pass through its transforms and converters.\n" +
+			"Give the name of a connector on a worker, or a connector's file as for gregor connect run.",
 		Example: "  gregor connect replay orders\n  gregor connect replay orders --execute\n  gregor connect replay logs.json --execute",
 		RunE:    func(cmd *cobra.Command, args []string) error { return r.run(cmd.Context(), args[0]) },
 	}
@@ -46,7 +46,7 @@ func newConnectReplay(e *command.Env) *cobra.Command {
 	f := cmd.Flags()
 	f.StringVar(&r.address, "url", "", command.WorkerURLHelp+worker.DefaultURL)
 	f.BoolVar(&r.Execute, "execute", false, "send the records")
-	f.BoolVar(&r.Compacted, "compacted", false, "also to compacted topics, where they replace newer records of their keys")
+	f.BoolVar(&r.Compacted, "compacted", false, "also send to compacted topics, where they replace newer records of their keys")
 	f.Int64Var(&r.From, "from", 0, "give up on the dead-letter records below this offset of their topic")
 	return cmd
 }
@@ -126,7 +126,7 @@ func (r *connectorReplay) fetchConfig(ctx context.Context, name string) (propert
 func withBehaviour(ctx context.Context, web *http.Client, address string, c connect.Config) (connect.Config, error) {
 	statuses, err := rest.FetchStatuses(ctx, web, address)
 	if err != nil {
-		return nil, fmt.Errorf("cannot read the connector's version of behaviour: %w", err)
+		return nil, fmt.Errorf("cannot read the connector's behaviour version: %w", err)
 	}
 
 	for _, s := range statuses {

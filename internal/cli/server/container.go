@@ -40,7 +40,7 @@ func Container(e *command.Env) *cobra.Command {
 		Short: "run a broker that KAFKA_* variables and a mounted server.properties configure",
 		Long: "Write a server.properties from the one in --mounted-configs-dir and from the environment,\n" +
 			"where KAFKA_LOG_DIRS or KAFKA_CFG_LOG_DIRS is log.dirs; format the log directories for CLUSTER_ID;\n" +
-			"and run the broker. Arguments stand for further variables.",
+			"and run the broker. Each argument counts as a further environment variable.",
 		Example: "  KAFKA_NODE_ID=1 KAFKA_PROCESS_ROLES=broker,controller ... gregor container run",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			for _, a := range args {

@@ -44,7 +44,7 @@ func containerHealth(dirs *containerDirs) *cobra.Command {
 func containerMayStop(e *command.Env, dirs *containerDirs) *cobra.Command {
 	var limit time.Duration
 	cmd := &cobra.Command{
-		Use: "may-stop", Short: "end with status 1 unless the cluster can spare the node of this container", Args: cobra.NoArgs,
+		Use: "may-stop", Short: "end with status 1 unless the node of this container can stop safely", Args: cobra.NoArgs,
 		Long: "Check that the controllers keep their majority, and each partition its min.insync.replicas,\n" +
 			"without this node. It reserves nothing: two nodes that ask at the same time may both pass.",
 		Example: "  gregor container may-stop --wait 5m",
@@ -56,7 +56,7 @@ func containerMayStop(e *command.Env, dirs *containerDirs) *cobra.Command {
 			return e.Poll(cmd.Context(), limit, func(ctx context.Context) error { return askHealth(ctx, b, "may-stop") })
 		},
 	}
-	cmd.Flags().DurationVar(&limit, "wait", 0, "how long to wait until it can")
+	cmd.Flags().DurationVar(&limit, "wait", 0, "how long to wait until the node can stop")
 	return cmd
 }
 

@@ -43,7 +43,7 @@ func containerPod(run *cobra.Command) *cobra.Command {
 	f.IntVar(&node.ID, "id", -1, "the node's id, which is the index of the pod")
 	f.IntVar(&node.Voters, "voters", 0, "nodes with a lower id than this are controllers too")
 	f.StringSliceVar(&node.Listeners, "listeners", nil, "the listeners of a voter")
-	f.StringSliceVar(&node.Advertised, "advertised", nil, "its advertised listeners")
+	f.StringSliceVar(&node.Advertised, "advertised", nil, "the node's advertised listeners")
 	f.StringVar(&zoneFile, "zone-file", "", "file with the zone, for broker.rack; an empty one stops the start")
 	return cmd
 }

@@ -173,7 +173,7 @@ func (h *handoverCommand) checkNode(args []string) error {
 	switch {
 	case err != nil:
 	case r.IsRunning:
-		fmt.Fprintln(h.env.Out, "Nothing is refused on this node. Its files are checked again once it has stopped cleanly.")
+		fmt.Fprintln(h.env.Out, "Nothing on this node prevents a handover. Its files are checked again once it has stopped cleanly.")
 	default:
 		fmt.Fprintf(h.env.Out, "This node can be handed over to Kafka %s.\n", handover.KafkaRelease)
 	}
@@ -186,7 +186,7 @@ func (h *handoverCommand) plan(args []string) error {
 		return err
 	}
 	if len(old) > 0 && !handover.IsPlan(old) {
-		return fmt.Errorf("%s exists and is no plan: choose another name", args[0])
+		return fmt.Errorf("%s exists and is not a plan: choose another name", args[0])
 	}
 
 	plan, r, err := h.target.MakePlan()

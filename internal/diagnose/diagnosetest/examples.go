@@ -92,7 +92,7 @@ var Examples = []Example{
 	}},
 	{diagnose.RecordsTruncated, diagnose.Problem, "orders-0", func(_ *facts, b *broker) { b.Damage = []activity.Damage{{Topic: "orders", Truncated: 9}} }},
 	{diagnose.RecordsLost, diagnose.Warning, "offsets-1 is lost", func(_ *facts, b *broker) { b.StateLost = []string{"__consumer_offsets-1"} }},
-	{diagnose.MoveStuck, diagnose.Problem, "orders-3, and is not registered", func(f *facts, _ *broker) {
+	{diagnose.MoveStuck, diagnose.Problem, "orders-3, but is not registered", func(f *facts, _ *broker) {
 		f.NoteMove("orders", 3, []int32{1, 7}, []int32{0})
 		f.NoteMove("clicks", 0, []int32{1}, []int32{0})
 	}},
@@ -162,7 +162,7 @@ var Examples = []Example{
 		f.Transactions = []diagnose.Transaction{
 			{ID: "a", Topic: "clicks"}, {ID: "a", Topic: "orders", Partition: 3, Waiting: []string{"billing"}}}
 	}},
-	{diagnose.GroupStuck, diagnose.Problem, "in 5 other partitions either", func(f *facts, _ *broker) { f.Groups = []diagnose.Group{{Verdict: diagnosis.Stuck, AlsoStuck: 5}} }},
+	{diagnose.GroupStuck, diagnose.Problem, "also stuck in 5 other partitions", func(f *facts, _ *broker) { f.Groups = []diagnose.Group{{Verdict: diagnosis.Stuck, AlsoStuck: 5}} }},
 	{diagnose.GroupStuck, diagnose.Problem, "stuck in one partition", func(f *facts, _ *broker) { f.Groups = []diagnose.Group{{Verdict: diagnosis.Stuck, Uncommitted: true}} }},
 	{diagnose.GroupSlow, diagnose.Warning, "1 member without a partition", func(f *facts, _ *broker) {
 		f.Groups = []diagnose.Group{{Verdict: diagnosis.Slow, Members: 4, Partitions: 3, Consumed: 1, Produced: 2}}
@@ -231,7 +231,7 @@ var Examples = []Example{
 	{diagnose.JournalSpaceLow, diagnose.Warning, "still durable", func(_ *facts, b *broker) {
 		b.JournalDisks = []activity.JournalDisk{{Path: "/j/a", Total: 1e9, Wanted: 128e6}, {Path: "/j/b", Total: 1e9, Wanted: 128e6}}
 	}},
-	{diagnose.MemoryWait, diagnose.Warning, "the number of jobs is 15", func(_ *facts, b *broker) {
+	{diagnose.MemoryWait, diagnose.Warning, "with 15 jobs waiting", func(_ *facts, b *broker) {
 		wait := &activity.MemoryWait{Use: "requests", Jobs: 15, Lasted: time.Minute}
 		b.Memory = &activity.Memory{Limit: 256e6, Threshold: 160e6, InUse: 100e6, LongestWait: wait}
 	}},
@@ -243,13 +243,13 @@ var Examples = []Example{
 	}},
 	{diagnose.KeyHistoryLost, diagnose.Warning, "Records of orders", func(_ *facts, b *broker) { b.LostKeys = []string{"orders"} }},
 	{diagnose.ConditionsUnsafe, diagnose.Warning, "settings of orders", func(_ *facts, b *broker) { b.UnsafeConditional = []string{"orders"} }},
-	{diagnose.CoordinatorTopicGrown, diagnose.Warning, "number is 7", func(_ *facts, b *broker) {
+	{diagnose.CoordinatorTopicGrown, diagnose.Warning, "state of 7 keys", func(_ *facts, b *broker) {
 		b.Displaced = map[string]int{"__consumer_offsets": 7}
 	}},
-	{diagnose.CompactionFailed, diagnose.Warning, "number is 2", func(_ *facts, b *broker) { b.Uncleanable = 2 }},
+	{diagnose.CompactionFailed, diagnose.Warning, "fails for 2 logs", func(_ *facts, b *broker) { b.Uncleanable = 2 }},
 	{diagnose.ExpiryWaits, diagnose.Warning, "controllers [1 3]", func(_ *facts, b *broker) { b.ExpiryAwaits = []int32{1, 3} }},
 	{diagnose.RetentionHeld, diagnose.Warning, "disks fill", func(_ *facts, b *broker) { b.RetentionHeld = true }},
-	{diagnose.LogsKept, diagnose.Warning, "number is 3", func(_ *facts, b *broker) { b.KeptLogs = 3 }},
+	{diagnose.LogsKept, diagnose.Warning, "records of 3 logs", func(_ *facts, b *broker) { b.KeptLogs = 3 }},
 	{diagnose.FoundingWaits, diagnose.Problem, "incarnation 1798632000000", func(_ *facts, b *broker) { b.EarlierFounding = 1798632000000 }},
 	{diagnose.FoundingDiffers, diagnose.Problem, "Nodes [7]", func(_ *facts, b *broker) { b.OfOtherFoundings = []int32{7} }},
 	{diagnose.FileLimit, diagnose.Problem, "60,000 of 65,536", func(_ *facts, b *broker) { b.OpenFiles = 60000 }},

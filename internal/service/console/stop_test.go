@@ -17,9 +17,9 @@ func TestTheConsoleSaysWhatAStopWouldDo(t *testing.T) {
 
 	v.call("topic/create?apply", `{"topic":"pairs","partitions":"3","replicas":"2"}`)
 	v.call("topic/create?apply", `{"topic":"jobs","partitions":"3","replicas":"1"}`)
-	v.await("broker", `{"broker":2}`, "0 that waiting would save, and 3 with too few replicas", `"stopHarms":true`)
+	v.await("broker", `{"broker":2}`, "0 whose replicas are down or behind, and 3 with too few replicas", `"stopHarms":true`)
 	v.await("overview", `{}`, "topic_unreplicated", "gregor cluster balance --topic jobs --replicas 3 --execute")
 
 	c.Broker(3).Stop()
-	v.await("broker", `{"broker":2}`, "4 that waiting would save, and 2 with too few replicas", "would lose their majority")
+	v.await("broker", `{"broker":2}`, "4 whose replicas are down or behind, and 2 with too few replicas", "would lose their majority")
 }

@@ -40,8 +40,8 @@ func TestStandaloneAbortOfHangingNeedsConfirmation(t *testing.T) {
 	const partition = `{"topic":"orders"}`
 	v := f.visitStandalone(ann, map[string]string{settingPrefix + "tolerance.ms": "1"}).withChanges()
 	v.expect(http.StatusConflict, "transaction/abort?apply", partition, "typing orders-0")
-	v.call("transaction/abort", partition, "may not describe", `"confirm":"orders-0"`)
-	v.await("overview", `{}`, "may not describe")
+	v.call("transaction/abort", partition, "may still be running", `"confirm":"orders-0"`)
+	v.await("overview", `{}`, "may still be running")
 	f.logIn("admin").expect(http.StatusConflict, "transaction/abort", partition, "No transaction hangs")
 	v.call("transaction/abort?apply=orders-0", partition, "Aborted")
 }

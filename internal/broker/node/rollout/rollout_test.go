@@ -18,7 +18,7 @@ const (
 	passes = "<nil>"
 	now    = 1_000_000
 
-	unavoidable = " Without node 1, 1 partition would go offline or below min.insync.replicas: 0 that waiting would save, and 1 with too few"
+	unavoidable = " Without node 1, 1 partition would go offline or below min.insync.replicas: 0 whose replicas are down or behind, and 1 with too few"
 )
 
 // view is that of node 1, with three voters that node 2 leads. Broker 4 is stopping.
@@ -68,7 +68,7 @@ func TestPartitions(t *testing.T) {
 		{"this one is behind", ids{1, 2, 3}, ids{2}, nil, "not in sync for 1 ", passes},
 		{"this one is being added", ids{1, 2, 3}, ids{2, 3}, ids{1}, passes, passes},
 		{"a single replica", ids{1}, ids{1}, nil, passes, passes + unavoidable},
-		{"a single replica is being copied", ids{1, 2}, ids{1}, ids{2}, passes, "1 that waiting would save"},
+		{"a single replica is being copied", ids{1, 2}, ids{1}, ids{2}, passes, "1 whose replicas are down or behind"},
 		{"none to spare ever", ids{1, 2}, ids{1, 2}, nil, passes, passes + unavoidable},
 		{"the last of two", ids{1, 2}, ids{1}, nil, passes, "below min.insync"},
 		{"on other brokers", ids{2, 3}, ids{2}, nil, passes, passes},

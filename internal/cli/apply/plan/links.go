@@ -45,7 +45,7 @@ func (p *planner) keepsFence(want manifest.Principal, a client.ACL, siblings []c
 		return false
 	}
 
-	p.Unmet.Addf(want.Line, "%q stays for everybody, because it may be the fence of a move to another cluster; "+
+	p.Unmet.Addf(want.Line, "%q stays for everybody, because it may keep clients out after a move to another cluster; "+
 		"gregor acl remove removes it", manifest.Describe(a))
 	return true
 }

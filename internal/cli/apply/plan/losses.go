@@ -46,7 +46,7 @@ func lastingEffect(s manifest.Setting, have Topic) string {
 	case s.Name == remoteStorage && s.Value == "true" && have.effective(remoteStorage) != "true":
 		return "tiering can end only with the deletion of the uploaded records"
 	case s.Name == config.TopicReadOnly && s.Value != "true" && have.isOn(config.TopicReadOnly):
-		return "the topic takes records again, which a cluster that it has moved to does not get"
+		return "the topic accepts records again; if it has moved to another cluster, that cluster does not get them"
 	case isAllButOne(s) && !have.EverAllButOne:
 		return "the rules for elections stay for the life of the topic: " + config.AllButOneRules
 	}

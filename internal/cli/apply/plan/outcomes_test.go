@@ -212,7 +212,7 @@ func TestWhatAMoveNeedsStays(t *testing.T) {
 	}
 
 	for _, c := range []outcomeCase{
-		{cluster: fence, file: "users: [{name: '*'}]", changes: "change - allow read on topic u", unmet: "may be the fence"},
+		{cluster: fence, file: "users: [{name: '*'}]", changes: "change - allow read on topic u", unmet: "may keep clients out"},
 		{cluster: denial, file: "users: [{name: '*', absent: true}]", changes: "delete - deny write on topic t"},
 	} {
 		kafka := stateOf(c.cluster)
@@ -239,7 +239,7 @@ func TestIrreversibleChanges(t *testing.T) {
 		{"topics: [{name: t, config: {retention.ms: 1d}}]", "", "records are deleted"},
 		{"topics: [{name: t, partitions: 3}]", "", "fewer partitions"},
 		{"topics: [{name: t, config: {remote.storage.enable: true}}]", "", "tiering"},
-		{"topics: [{name: moved, config: {gregor.read.only: false}}]", "", "takes records again"},
+		{"topics: [{name: moved, config: {gregor.read.only: false}}]", "", "accepts records again"},
 		{"users: [{name: new, passwordFile: p}]", "", ""},
 		{"users: [{name: ann, passwordFile: p}]", "", "present password"},
 		{"users: [{name: ann, absent: true}]", "", "present password"},

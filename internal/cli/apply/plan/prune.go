@@ -92,7 +92,7 @@ func Prune(file manifest.File, state State, around Surroundings, prefixes Prefix
 	var problems manifest.Problems
 	for _, section := range file.Valueless {
 		if p.deletesIn[section.Name] {
-			problems.Addf(section.Line, "%[1]s has no value, so --prune does not go by it; write %[1]s: [] if there are to be none", section.Name)
+			problems.Addf(section.Line, "%[1]s has no value, so --prune ignores that section; write %[1]s: [] if there are to be none", section.Name)
 		}
 	}
 	if len(problems) > 0 {
@@ -192,7 +192,7 @@ func reasonToKeep(name string, t Topic, s services) string {
 	case t.Link != "":
 		return "it is a mirror of link " + t.Link
 	case t.isOn(config.TopicReadOnly):
-		return "it is read-only, as the source of a move is"
+		return "it is read-only, so it may be the source of a move to another cluster"
 	case s.named[name], servicetopic.List{}.Kind(name, s.exists) != servicetopic.None:
 		return "it belongs to a service"
 	case s.ofConnectors[name] != "":

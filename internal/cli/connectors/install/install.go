@@ -108,7 +108,7 @@ func (r Request) sources() (sources []source, err error) {
 	case !isSum(r.SHA256, sha256.Size):
 		return nil, errors.New("--sha256 needs 64 hexadecimal digits")
 	case sources[0].kind == fromShortName || sources[0].kind == fromDir:
-		return nil, errors.New("--sha256 is for one archive or jar. A directory has no sum, and those of a short name are built in")
+		return nil, errors.New("--sha256 is for one archive or jar. A directory has no checksum, and the checksums for short names are built in")
 	}
 	sources[0].sum = strings.ToLower(r.SHA256)
 	return sources, nil
@@ -129,7 +129,7 @@ func (in *Installer) prepare(ctx context.Context, request Request, sources []sou
 		staged.layout = nil // A name says that the files are one plug-in.
 	}
 	if !isName(r.Plugin.Name) {
-		return r, fmt.Errorf("%.200q is no name for a plug-in. Give --name one of letters, digits and .-_", r.Plugin.Name)
+		return r, fmt.Errorf("%.200q is not a valid name for a plug-in. Give --name one of letters, digits and .-_", r.Plugin.Name)
 	}
 
 	if err := staged.layout.checkManifests(); err != nil {

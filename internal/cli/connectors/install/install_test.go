@@ -151,17 +151,17 @@ func TestBadRequests(t *testing.T) {
 	m.install(mongodb)
 	file := m.write("a.jar", jar)
 	for want, request := range map[string]Request{
-		"Give one of avro, debezium-mariadb":        {Source: "debezium"},
-		"Run gregor connect install debezium-mysql": {Source: "MySqlConnector"},
-		"expected GROUP:ARTIFACT:VERSION":           {Source: "org.acme:..:1"},
-		"Download the archive":                      {Source: "https://acme.example/a.zip"},
-		"64 hexadecimal digits":                     {Source: file, SHA256: "abc"},
-		"those of a short name are built in":        {Source: "mongodb", SHA256: sumOf(jar)},
-		"its checksum is " + sumOf(jar):             {Source: file, SHA256: sumOf("")},
-		"is no name for a plug-in":                  {Source: file, Name: "../worker"},
-		"Add --name mongodb to replace it":          {Source: file},
-		"an unpacked Apache Kafka 4.x":              {Source: file, KafkaHome: t.TempDir()},
-		"Name the connector's own folder":           {Source: filepath.Dir(m.Dir)},
+		"Give one of avro, debezium-mariadb":         {Source: "debezium"},
+		"Run gregor connect install debezium-mysql":  {Source: "MySqlConnector"},
+		"expected GROUP:ARTIFACT:VERSION":            {Source: "org.acme:..:1"},
+		"Download the archive":                       {Source: "https://acme.example/a.zip"},
+		"64 hexadecimal digits":                      {Source: file, SHA256: "abc"},
+		"the checksums for short names are built in": {Source: "mongodb", SHA256: sumOf(jar)},
+		"its checksum is " + sumOf(jar):              {Source: file, SHA256: sumOf("")},
+		"is not a valid name for a plug-in":          {Source: file, Name: "../worker"},
+		"Add --name mongodb to replace it":           {Source: file},
+		"an unpacked Apache Kafka 4.x":               {Source: file, KafkaHome: t.TempDir()},
+		"Name the connector's own folder":            {Source: filepath.Dir(m.Dir)},
 	} {
 		m.refuses(request, want)
 	}

@@ -154,7 +154,7 @@ func (f *folder) unpack(ctx context.Context, file, name string) error {
 	case strings.HasSuffix(string(start), "ustar"):
 		err = f.untar(ctx, stream)
 	default:
-		return fmt.Errorf("it is no zip, tar.gz or jar, but begins with %.24q. Download it again", start)
+		return fmt.Errorf("it is not a zip, tar.gz or jar, but begins with %.24q. Download it again", start)
 	}
 
 	damage := []error{io.ErrUnexpectedEOF, zip.ErrFormat, zip.ErrChecksum, gzip.ErrChecksum, gzip.ErrHeader, tar.ErrHeader}

@@ -101,9 +101,9 @@ func TestBadArchives(t *testing.T) {
 		{compressed[:len(compressed)-3], "incomplete or damaged"},
 		{zipOf(entry{name: "a.jar", content: jar[:40]}), "incomplete or damaged"},
 		{zipOf(entry{name: "pom.xml"}), "contains no jar"},
-		{zipOf(good, entry{name: "manifest.json", content: `{"name":"../worker"}`}), "is no name for a plug-in"},
+		{zipOf(good, entry{name: "manifest.json", content: `{"name":"../worker"}`}), "is not a valid name for a plug-in"},
 		{"<html>Log in", `begins with "<html>`},
-		{"", "it is no zip"},
+		{"", "it is not a zip"},
 	} {
 		m.refuses(Request{Source: m.write("plugin.zip", c[0])}, c[1])
 	}

@@ -122,7 +122,7 @@ func (ref Reference) Judge(run Run) Verdict {
 	case len(missing) > 0:
 		v.Kind, v.Detail = Diverted, elsewhere
 		if others := unrelated(run.Elsewhere, slices.Concat(missing, run.Input)); len(run.Elsewhere)-len(others) < len(missing) {
-			v.Kind, v.Detail = Unknown, fmt.Sprintf("the output lacks %s, and this may be no dead letter: %s", records(len(missing)), others[0])
+			v.Kind, v.Detail = Unknown, fmt.Sprintf("the output lacks %s, and this record may not be a dead letter: %s", records(len(missing)), others[0])
 		}
 	case ref.blurred() != "":
 		v.Kind, v.Detail = Unknown, ref.blurred()

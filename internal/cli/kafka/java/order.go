@@ -16,7 +16,8 @@ func PartitionHash(topic string, partition int32) int32 {
 
 // PartitionOrder returns partitions in the order of a HashMap into which they were inserted in the order of the list.
 func PartitionOrder(list []client.TopicPartition) []client.TopicPartition {
-	return javahash.Order(list, javahash.DefaultCapacity, func(tp client.TopicPartition) int32 { return PartitionHash(tp.Topic, tp.Partition) })
+	hash := func(tp client.TopicPartition) int32 { return PartitionHash(tp.Topic, tp.Partition) }
+	return javahash.Order(list, javahash.DefaultCapacity, hash)
 }
 
 // IDSet returns each id once, in the order of a HashSet.
