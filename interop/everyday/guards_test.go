@@ -23,7 +23,7 @@ var guardedJobs = []job{
 	{name: "try a deletion first", do: tryDeletion, follows: in("command-line.md#Dry runs")},
 	{
 		name: "balance during maintenance", do: balanceDuringMaintenance, alone: true,
-		consults: in(maintaining, "maintenance.md#End the maintenance", "moving-partitions.md#Change the replication factor"),
+		consults: in(maintaining, "cluster.md#End the maintenance", "scaling.md#Change the replication factor"),
 	},
 	{name: "import a share group", do: importShareGroup, consults: in(exporting)},
 	{name: "name a dead-letter topic", do: nameDeadLetterTopic, alone: true, consults: in("share-groups.md#Dead-letter records")},
