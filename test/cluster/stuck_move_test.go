@@ -19,7 +19,7 @@ func TestProceduresFindAStuckMove(t *testing.T) {
 			r.site.holdCopies(4)
 			r.moveReplicas(`{"topic":"orders","partition":2,"replicas":[3,1,4]}`)
 		}),
-		checked("gregor cluster status --check --json || true", "nothing of orders-2 from broker 3"), checked("! gregor cluster status --check", ""),
+		checked("gregor cluster status --check --json || true", "no records of orders-2 from broker 3"), checked("! gregor cluster status --check", ""),
 		checked("gregor doctor || true", "Reassignments to broker 4 do not advance"),
 		acted(func(r *rehearsal) { r.site.releaseCopies(4) }),
 	}}.rehearse(t, readGuide(t), false)

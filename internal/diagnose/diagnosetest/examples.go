@@ -96,7 +96,7 @@ var Examples = []Example{
 		f.NoteMove("orders", 3, []int32{1, 7}, []int32{0})
 		f.NoteMove("clicks", 0, []int32{1}, []int32{0})
 	}},
-	{diagnose.MoveStuck, diagnose.Warning, "nothing of orders-3 from broker 0", func(_ *facts, b *broker) {
+	{diagnose.MoveStuck, diagnose.Warning, "no records of orders-3 from broker 0", func(_ *facts, b *broker) {
 		b.StuckMoves = []activity.StuckMove{{Topic: "orders", Partition: 3}}
 	}},
 	{diagnose.CPUStarved, diagnose.Warning, "Node 2 lacks CPU time", func(f *facts, _ *broker) {
