@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/base/bytesize"
+	"gregor/internal/base/plural"
 	"gregor/internal/cli/command"
 	"gregor/internal/client/topicowner"
 	"gregor/internal/client/usage"
@@ -138,7 +139,7 @@ func printTopics(ctx context.Context, c *command.Connection, cl *kgo.Client, des
 
 func reportUnknownOffsets(c *command.Connection, partitions int) {
 	if partitions > 0 {
-		fmt.Fprintf(c.Env.Err, "the offsets of %s are not known: gregor cluster status shows the partitions without a leader\n", command.Counted(partitions, "partition", "partitions"))
+		fmt.Fprintf(c.Env.Err, "the offsets of %s are not known: gregor cluster status shows the partitions without a leader\n", plural.Count(partitions, "partition"))
 	}
 }
 

@@ -65,7 +65,7 @@ func topicTrim(c *command.Connection) *cobra.Command {
 	}
 
 	cmd.Flags().StringVar(&t.before, "before", "", command.PositionForms)
-	cmd.Flags().Int32SliceVarP(&t.partitions, "partition", "p", nil, "partitions to trim, with commas between; without it all")
+	cmd.Flags().Int32SliceVarP(&t.partitions, "partition", "p", nil, "partitions to trim, with commas between; by default, all partitions")
 	cmd.Flags().BoolVar(&t.execute, "execute", false, "delete the records")
 	command.CompleteFlag(cmd, "before", command.PositionWords...)
 	_ = cmd.MarkFlagRequired("before")

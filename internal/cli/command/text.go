@@ -7,12 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
-
-	"gregor/internal/base/plural"
 )
-
-// Counted is plural.Phrase.
-func Counted[N plural.Integer](n N, one, many string) string { return plural.Phrase(n, one, many) }
 
 func Deref(s *string) string {
 	if s == nil {
