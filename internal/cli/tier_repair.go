@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/base/bytesize"
+	"gregor/internal/base/plural"
 	"gregor/internal/cli/command"
 	"gregor/internal/diagnose"
 	"gregor/internal/diagnose/activity"
@@ -47,8 +48,8 @@ func tierVerify(c *command.Connection) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			err = c.PrintResult(all, "checked %s of %s: %s", command.Counted(all.Objects, "object", "objects"),
-				command.Counted(all.Partitions, "partition", "partitions"), bytesize.Text(all.Bytes))
+			err = c.PrintResult(all, "checked %s of %s: %s", plural.Count(all.Objects, "object"),
+				plural.Count(all.Partitions, "partition"), bytesize.Text(all.Bytes))
 			if err != nil {
 				return err
 			}
@@ -91,7 +92,7 @@ func (s tierSession) verify(ctx context.Context, topic string, read bool) (*tier
 		case err != nil:
 			// The others would most likely fail alike, and what was found so far must not be lost.
 			all.Problems = append(all.Problems, fmt.Sprintf("%s-%d cannot be checked: %v. The check ends with %s left",
-				p.Topic, p.Partition, err, command.Counted(len(r.Partitions)-i, "partition", "partitions")))
+				p.Topic, p.Partition, err, plural.Count(len(r.Partitions)-i, "partition")))
 			return all, nil
 		}
 	}
@@ -153,7 +154,7 @@ func (v *tierVerified) add(p tierPartition, part activity.TierVerified) {
 func tierAdopt(c *command.Connection) *cobra.Command {
 	var store, dryRun bool
 	cmd := &cobra.Command{
-		Use: "adopt [TOPIC]", Short: "take what the store has, after the metadata was repaired or copied back",
+		Use: "adopt [TOPIC]", Short: "continue with the objects in the store, after the metadata was repaired or copied back",
 		Long: "Make the newest manifest in the store the current one, in each partition of a topic whose metadata is\n" +
 			"older than the store. First make sure that no other cluster with the same id uses the store.\n" +
 			"With --store, make the brokers' store that of the cluster instead. That is refused if the former one has objects,\n" +
