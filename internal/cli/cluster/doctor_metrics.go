@@ -51,10 +51,12 @@ func serverFindings(page, addr string, isDefault bool, cluster clusterSeen) (lis
 	return append(list, serviceAccess(page)...)
 }
 
-// shellFileLimit checks the limit that a server would inherit if it were started from this shell.
+// shellFileLimit checks the limit that a server would inherit if it were started from this shell. A remark says why the server
+// itself was not checked.
 func shellFileLimit(remark string) Finding {
 	f := fileLimit()
 	f.Found += " in this shell" + remark
+	f.hasCaveat = remark != ""
 	return f
 }
 

@@ -56,3 +56,12 @@ func TestATableThatLacksRecordsIsShownAlthoughItPasses(t *testing.T) {
 		assert.Equal(t, "whether it is shown", f.hasCaveat, hasSkipped)
 	}
 }
+
+func TestAServerThatWasNotCheckedIsShown(t *testing.T) {
+	t.Parallel()
+	silent := serverFindings("", "server:9644", false, clusterSeen{reportsFiles: true})[0]
+	assert.Equal(t, "a server without metrics is shown", silent.hasCaveat, true)
+
+	foreign := serverFindings("process_max_fds 100000\n", defaultMetrics, true, clusterSeen{})[0]
+	assert.Equal(t, "a server of another cluster is shown", foreign.hasCaveat, true)
+}
