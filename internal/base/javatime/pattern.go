@@ -40,20 +40,26 @@ const (
 	jodaZone    = 'O'
 )
 
+const javaLetters = "GyYMLwWDdFEuaHkKhmsSzZX"
+
 // Compile reads a pattern of java.text.SimpleDateFormat.
 func Compile(pattern string) (*Pattern, error) {
-	const letters = "GyYMLwWDdFEuaHkKhmsSzZX"
-	return compile(pattern, letters, letters)
+	return compile(pattern, javaLetters, javaLetters, isLetter)
+}
+
+// CompileLenient is Compile, except that a letter without a meaning is literal text.
+func CompileLenient(pattern string) (*Pattern, error) {
+	return compile(pattern, javaLetters, javaLetters, func(c byte) bool { return strings.IndexByte(javaLetters, c) >= 0 })
 }
 
 // CompileJoda reads a pattern of Joda-Time, in which Y is the plain year, weeks
 // are those of ISO 8601 and S is a fraction of a second.
 func CompileJoda(pattern string) (*Pattern, error) {
-	return compile(pattern, "GCYxweEyDMdaKhHkmsSzZ", "GCyxvuEyDMdaKhHkmsfzO")
+	return compile(pattern, "GCYxweEyDMdaKhHkmsSzZ", "GCyxvuEyDMdaKhHkmsfzO", isLetter)
 }
 
-// compile gives each of the letters the meaning at the same index.
-func compile(pattern, letters, meanings string) (*Pattern, error) {
+// compile gives each of the letters the meaning at the same index. A character that is not reserved is literal text.
+func compile(pattern, letters, meanings string, isReserved func(byte) bool) (*Pattern, error) {
 	p := &Pattern{source: pattern}
 	quoted := false
 	for rest := pattern; rest != ""; {
@@ -63,7 +69,7 @@ func compile(pattern, letters, meanings string) (*Pattern, error) {
 			p.parts, n = append(p.parts, part{literal: "'"}), 2
 		case c == '\'':
 			quoted = !quoted
-		case quoted || !isLetter(c):
+		case quoted || !isReserved(c):
 			p.parts = append(p.parts, part{literal: rest[:1]})
 		default:
 			n = len(rest) - len(strings.TrimLeft(rest, rest[:1]))

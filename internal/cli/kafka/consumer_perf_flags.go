@@ -65,7 +65,8 @@ func (f *perfFlags) parse(args []string, subscription ...*java.Option) error {
 		return err
 	}
 
-	dates, err := javatime.Compile(f.format.Value())
+	// Differs from Kafka: a letter without a meaning, such as the T of ISO 8601, is printed, because a refusal would help nobody.
+	dates, err := javatime.CompileLenient(f.format.Value())
 	if err != nil {
 		return java.Failf("--date-format: %s", err)
 	}

@@ -24,13 +24,14 @@ func TestTheDateFormatOfAPerformanceTest(t *testing.T) {
 		"yyyy-MM-dd HH:mm:ss:SSS 'at'": "2026-11-21 08:16:06:484 at",
 		"EEEE D, h 'o''clock'":         "Saturday 325, 8 o'clock",
 		"ss.SSSSSS":                    "06.000484",
+		"yyyy-MM-ddTHH":                "2026-11-21T08",
 	} {
 		f, err := parse(pattern)
 		assert.NoError(t, err)
 		assert.Equal(t, pattern, f.dates.Format(at), want)
 	}
 
-	if _, err := parse("yyyy-MM-ddTHH"); err == nil || !strings.Contains(err.Error(), "T has no meaning") {
-		t.Errorf("a letter without quotes: got %v, want a refusal that names it", err)
+	if _, err := parse("HH 'at"); err == nil || !strings.Contains(err.Error(), "a quote is not closed") {
+		t.Errorf("an open quote: got %v, want a refusal that names it", err)
 	}
 }

@@ -24,6 +24,7 @@ func TestNumbersAndText(t *testing.T) {
 		{"String", "converter.encoding=UTF-16LE", "\xac\x20", `"€"`},
 		{"String", "converter.encoding=cp1252", "\x80", `"€"`},
 		{"String", "converter.encoding=latin1", "\xe9", `"é"`},
+		{"String", "converter.encoding=Latin15", "\xa4", `"€"`},
 	} {
 		converter := converter(c.class, "", c.setting)
 		d, err := converter.Decode("t", nil, []byte(c.data))

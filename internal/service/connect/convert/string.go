@@ -4,6 +4,7 @@ package convert
 
 import (
 	"fmt"
+	"strings"
 	"unicode/utf8"
 	"unsafe"
 
@@ -31,7 +32,9 @@ type stringConverter struct {
 }
 
 func newString(c connect.Config) (connect.Converter, error) {
-	if e, found := textfile.Charset(c.String("converter.encoding")); found {
+	// Stored connectors may have a name such as latin15, which stands for ISO-8859-15.
+	name := strings.Replace(strings.ToLower(c.String("converter.encoding")), "latin1", "iso-8859-1", 1)
+	if e, found := textfile.Charset(name); found {
 		return stringConverter{e}, nil
 	}
 	return nil, connect.InvalidSetting("converter.encoding", "%q is not UTF-8, UTF-16 or a single-byte character set such as ISO-8859-1 or windows-1252", c.String("converter.encoding"))

@@ -84,6 +84,7 @@ func TestValuesAreReadAndWritten(t *testing.T) {
 func TestText(t *testing.T) {
 	for data, want := range map[string]string{
 		"\ufeff[]":               "[]",
+		"\xff\xfe\xff\xfe1\x00":  "1",
 		"\xfe\xff\x00[\x00]":     "[]",
 		"\"\xe9\"":               "error: not valid UTF-8",
 		"\x00\x00\x00\x00\x01{}": "error: AvroConverter",

@@ -26,7 +26,7 @@ func Text(b []byte) (string, error) {
 	if !utf8.Valid(b) {
 		return "", errors.New("not JSON: the data is not valid UTF-8")
 	}
-	return string(b), nil
+	return string(textfile.TrimMark(b)), nil // iconv keeps the mark of its input after the one that it writes.
 }
 
 type scanner = jsontext.Scanner[string]
