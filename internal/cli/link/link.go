@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/plural"
 	"gregor/internal/base/wait"
 	"gregor/internal/cli/command"
 	"gregor/internal/client/admin"
@@ -25,7 +26,7 @@ func Command(e *command.Env) *cobra.Command {
 	cmd.AddCommand(
 		linkCheck(c), linkCreate(c), linkStatus(c), linkSync(c),
 		linkChange(c, linkstatus.Pause, "pause NAME [TOPIC...]", "stop copying, for a whole link or for some mirrors", "paused"),
-		linkChange(c, linkstatus.Resume, "resume NAME [TOPIC...]", "continue copying, and give up a promotion that waits", "resumed"),
+		linkChange(c, linkstatus.Resume, "resume NAME [TOPIC...]", "continue copying, and cancel a promotion that is still waiting", "resumed"),
 		linkAlter(c), linkPromote(c), linkFailover(c), linkCopyAccess(c),
 		linkChange(c, linkstatus.Delete, "delete NAME", "delete a link that has no mirrors left; promoted topics stay", "deleted"),
 	)
@@ -155,7 +156,7 @@ func linkChange(c *command.Connection, action linkstatus.Action, use, short, don
 				}
 				result := map[string]any{"link": l.name, "topics": topics, done: true}
 				if len(topics) > 0 {
-					return c.PrintResult(result, "%s %s of link %s", done, command.Counted(len(topics), "mirror", "mirrors"), l.name)
+					return c.PrintResult(result, "%s %s of link %s", done, plural.Count(len(topics), "mirror"), l.name)
 				}
 				return c.PrintResult(result, "%s link %s", done, l.name)
 			})
