@@ -61,6 +61,9 @@ import (
 //     instead of 2.0 ms on two cores, and more than three times the CPU time.
 //   - One shared file as the only store: it helps 1,000 partitions, but is a second storage engine, and gives
 //     up Kafka's files.
+//   - Sending every third commit through the journal: the throughput falls to 0.89.
+//   - Syncing the segments one after another or all at once, and setting a file's size far ahead: the
+//     throughput stays the same.
 
 // gather takes step 1. Writers that wait for admission end it, because their requests cannot arrive.
 func (c *committer) gather() {
