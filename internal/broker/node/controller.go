@@ -54,6 +54,9 @@ type controlPlane struct {
 	// formerLeader is the last active controller other than this node, -1: unknown.
 	formerLeader      atomic.Int32
 	stopAwaitingRules func() // nil: awaitRules was not started
+	// storesLowestLevel tells that the stored metadata log had reached meta.BaseLevel at the start. Until a leader is elected, the
+	// images of all nodes may be older than that. It is set before the quorum opens.
+	storesLowestLevel bool
 }
 
 // diskNames returns the strictest rules of the node's open directories, because a log may be placed in any of them.

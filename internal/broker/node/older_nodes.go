@@ -32,8 +32,12 @@ import (
 // refuseOlderBeforeWriting is step 1.
 func (cp *controlPlane) refuseOlderBeforeWriting(ctx context.Context) error {
 	stored, err := quorum.ReadSalvageUntil(cp.quorum.fs, cp.entry.MetadataPath(), cp.hasLowestLevel)
-	if err != nil || stored.Image.ClusterID() == "" || cp.hasLowestLevel(stored.Image) {
+	if err != nil || stored.Image.ClusterID() == "" {
 		return nil //nolint:nilerr // The phase that opens the metadata log reports or repairs its faults.
+	}
+	cp.storesLowestLevel = cp.hasLowestLevel(stored.Image)
+	if cp.storesLowestLevel {
+		return nil
 	}
 	if err := cp.askOtherNodes(ctx, stored.Image, stored.Voters); err != nil {
 		return err
@@ -62,7 +66,7 @@ func (cp *controlPlane) refuseOlderController() error {
 func (cp *controlPlane) refuseOlderBeforeVoting(ctx context.Context) error {
 	img := cp.image.Load()
 	switch {
-	case cp.hasLowestLevel(img):
+	case cp.storesLowestLevel || cp.hasLowestLevel(img):
 		return nil
 	case !cp.quorum.raft.Membership().Self:
 		if err := cp.client.CatchUp(ctx); err != nil {

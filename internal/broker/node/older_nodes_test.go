@@ -4,6 +4,7 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"path/filepath"
 	"strings"
@@ -198,6 +199,39 @@ func TestAControllerStopsIfAnEarlierReleaseStartsLaterAndLeads(t *testing.T) {
 	await.Until(t, "the controller fails", func() (bool, string) { return v.nodes[2].state.err() != nil, "it runs" })
 	wantUpgradeWays(t, v.nodes[2].state.err().Error(), v.addrs[0])
 	assert.NoError(t, v.nodes[0].state.err())
+}
+
+// Until a leader is elected, each node knows only the metadata of its snapshot, which is older than the raise of the level.
+func TestAControllerWaitsBesideEarlierReleasesThatHaveNotReplayedTheLevel(t *testing.T) {
+	t.Parallel()
+	v := newVoters(t, 0, "controller", "controller", "controller", "controller")
+	v.features = tooOldFeatures()
+	v.more = []string{"metadata.log.max.record.bytes.between.snapshots=2000"}
+	defer v.close()
+	v.startAllWhole()
+	v.await("the cluster", func(n *Node) bool { return n.Image().ClusterID() != "" })
+	for i := range 100 {
+		v.setBroker(v.leader(), "", "log.retention.ms", fmt.Sprint(1e9+i))
+	}
+	v.killAll()
+
+	v.features, v.more = earlierFeatures(meta.BaseLevel), nil
+	v.startAllWhole()
+	await.Until(t, "the level is raised", func() (bool, string) {
+		err := v.level(v.leader(), map[string]int16{meta.GregorVersion: meta.BaseLevel})
+		return err == nil, fmt.Sprint(err)
+	})
+	v.await("the level", func(n *Node) bool { return n.Image().Level() == meta.BaseLevel })
+	v.killAll()
+
+	// Two of the four voters cannot elect a leader.
+	v.start(0)
+	v.features = SupportedFeatures()
+	v.start(1)
+	upgraded := v.nodes[1]
+	await.Until(t, "the snapshot is loaded", func() (bool, string) { return upgraded.Image().ClusterID() != "", "no metadata" })
+	assert.Equal(t, "the level before the election", upgraded.Image().Level(), meta.BaseLevel-1)
+	assert.NoError(t, upgraded.control.refuseOlderBeforeVoting(t.Context()))
 }
 
 func TestAnOlderNodeOfAnotherClusterDoesNotCount(t *testing.T) {
