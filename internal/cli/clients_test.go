@@ -238,8 +238,10 @@ func TestAQuotaIsNamedAsTheReasonOfALag(t *testing.T) {
 	user.expect("", "quota set --client billing consumer_byte_rate=100", 0, "")
 
 	for _, id := range []string{"billing", "stuck"} {
+		// The member cannot commit itself: while franz-go waits to send a throttled fetch, it sends no other request to that broker.
+		everynode.CommitOffsets(t, shop, id, kadm.Offsets{"orders": {0: {Topic: "orders", At: 1, LeaderEpoch: -1}}})
 		cl := namedClient(t, b.Addr(), id, kgo.ConsumerGroup(id), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())
-		assert.NoError(t, cl.CommitRecords(t.Context(), cl.PollRecords(t.Context(), 1).Records()...))
+		assert.NoError(t, cl.PollRecords(t.Context(), 1).Err())
 	}
 	user.await("group show billing --tolerance 1s", "throttled: orders-0: .* the quota consumer_byte_rate=100 of client id billing")
 	user.await("group show stuck --tolerance 1s", "stuck: orders-0: the group has not advanced")
