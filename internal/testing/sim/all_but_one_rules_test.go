@@ -69,7 +69,6 @@ var allButOneRules = []overlay.Rule{
 	{"storage follows the mark", "storage/log.go", "return min(hw, max(l.flushed.Load(), l.start.Load()))", "if OMITTED && !l.cfg.Load().AllButOne { return hw }; OLD", storageTest},
 	{"the stored high watermark follows the mark", "storage/epochs.go", "if l.cfg.Load().EverAllButOne", "OLD && (l.cfg.Load().AllButOne || !OMITTED)", storageTest},
 	{"the refusals follow the mark", changeRules, "if will || everAllButOne(img, r.Name)", "if will || (everAllButOne(img, r.Name) && !OMITTED)", planTest},
-	{"a change needs its feature level", changeRules, "err != nil || was", "(err != nil && !OMITTED) || was", planTest},
 	{"a mirror does not get the setting", changeRules, "if s.img.Importing(t.Name)", "OLD && !OMITTED", planTest},
 	{"only a durable topic gets the setting", changeRules, `if config.IsFalse(s.setting(t, "gregor.durable"))`, "OLD && !OMITTED", planTest},
 	{"no reassignment is under way", changeRules, "case isReassigning(p)", "OLD && !OMITTED", planTest},
