@@ -204,14 +204,23 @@ func (v *voters) leader() *Node {
 	return lead
 }
 
-func (v *voters) set(n *Node, name string) {
-	v.t.Helper()
-	_, err := n.control.controller.Submit(v.t.Context(), "test", func(*meta.Image) ([]meta.Record, error) {
+func submitFeature(ctx context.Context, n *Node, name string) error {
+	_, err := n.control.controller.Submit(ctx, "test", func(*meta.Image) ([]meta.Record, error) {
 		return []meta.Record{meta.FeatureRecord{Name: name, Level: 1}}, nil
 	})
-	if err != nil {
+	return err
+}
+
+func (v *voters) set(n *Node, name string) {
+	v.t.Helper()
+	if err := submitFeature(v.t.Context(), n, name); err != nil {
 		v.t.Fatal(err)
 	}
+	v.awaitFeature(name)
+}
+
+func (v *voters) awaitFeature(name string) {
+	v.t.Helper()
 	v.await(name, func(n *Node) bool { return n.Image().Feature(name) == 1 })
 }
 

@@ -3,11 +3,13 @@
 package node
 
 import (
+	"errors"
 	"strings"
 	"testing"
 	"time"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/broker/meta/controller"
 	"gregor/internal/testing/assert"
 	"gregor/internal/testing/await"
 )
@@ -36,6 +38,20 @@ func (v *voters) awaitThirdVoter(want *Node) {
 	})
 }
 
+// setAfterElections repeats a change until a leader has committed it, as a client does. A leader resigns if it finds the
+// new address of a voter too late to keep its majority.
+func (v *voters) setAfterElections(name string) {
+	v.t.Helper()
+	await.True(v.t, "a leader to commit the change", func() bool {
+		err := submitFeature(v.t.Context(), v.leader(), name)
+		if err != nil && !errors.Is(err, controller.ErrUnknown) && !errors.Is(err, controller.ErrNotController) {
+			v.t.Fatal(err)
+		}
+		return err == nil
+	})
+	v.awaitFeature(name)
+}
+
 func TestOutdatedListsLeadToAReplacedVoter(t *testing.T) {
 	t.Parallel()
 	v := newVoters(t, 3, "broker")
@@ -46,7 +62,7 @@ func TestOutdatedListsLeadToAReplacedVoter(t *testing.T) {
 	v.replaceThird()
 
 	v.kill(1)
-	v.set(v.leader(), "the new voter makes up the majority")
+	v.setAfterElections("the new voter makes up the majority")
 	v.start(1)
 
 	// A broker and a voter without its log need the address only if the new voter leads.
@@ -59,12 +75,12 @@ func TestOutdatedListsLeadToAReplacedVoter(t *testing.T) {
 	})
 	v.kill(3)
 	v.start(3)
-	v.set(v.leader(), "the broker finds the leader")
+	v.setAfterElections("the broker finds the leader")
 
 	v.kill(0)
 	assert.NoError(t, v.disks[0].RemoveAll("/data/__cluster_metadata-0"))
 	v.start(0)
-	v.set(v.leader(), "a lost log is fetched again")
+	v.setAfterElections("a lost log is fetched again")
 }
 
 func TestAReturningDiskLeavesTheVoteToItsReplacement(t *testing.T) {
