@@ -5,6 +5,8 @@
 #   fetch        installs what it needs, and compiles no Go
 #   build        compiles what it needs; it has no deadlines, so .ci/run may call it at a low priority
 #   parts        prints the names of the parts of a long form that would take over 30 minutes; each runs with PART set
+#   slice_parts  prints the names of the parts that .ci/slice runs, each within eight minutes; by default the short form is one part
+#   slice        runs the part in PART
 #   required     for a suite in interop, the tests that .ci/run runs, which sets REQUIRED_ONLY; empty for all
 #   paths        an extended regular expression for the files whose changes can affect it
 #
@@ -27,6 +29,8 @@ required=
 fetch() { :; }
 build() { :; }
 parts() { echo all; }
+slice_parts() { echo short; }
+slice() { short; }
 
 keep_log() { tee -a "$failure_log"; }
 
@@ -57,6 +61,37 @@ compile_tests() { go list -deps -test -export "$@" >/dev/null; }
 selected() {
   awk -v all="${PACKAGES-all}" 'BEGIN { n = split(all, list, " "); for (i = 1; i <= n; i++) wanted[list[i]] }
     all == "all" || $1 in wanted'
+}
+
+# A part of a slice has this time, after which go test fails it. The rest of the ten minutes is for installing and compiling.
+slice_timeout=8m
+
+# shards prints the parts NAME:1/N to NAME:N/N. main sets SHARD for such a part, which in_shard and seeds.Shard read.
+shards() { # name, number
+  seq -f "$1:%g/$2" "$2"
+}
+
+# in_shard keeps the lines of its input that belong to SHARD, or all if that is not set.
+in_shard() { awk -v shard="${SHARD:-1/1}" 'BEGIN { split(shard, s, "/") } (NR - 1) % s[2] + 1 == s[1]'; }
+
+# tests_of prints the part FOLDER:TEST for each test of a folder, so a new test needs no entry in a list. A table that is too
+# long for one part calls seeds.Shard, and the suite names it in `sharded`, such as "TestProduction=8".
+sharded=
+tests_of() { # folder
+  local name
+  sed -n 's/^func \(Test[A-Za-z0-9_]*\)(t \*testing\.T).*/\1/p' "$1"/*_test.go | while read -r name; do
+    if [[ " $sharded" =~ \ $name=([0-9]+) ]]; then shards "$1:$name" "${BASH_REMATCH[1]}"; else echo "$1:$name"; fi
+  done
+}
+
+# run_part_test runs the test of such a part with a command that takes the flags of go test, and fails if the test is skipped.
+# A test that the suite names in `shortened` is too long for a slice, and runs with -short.
+shortened=
+run_part_test() { # command
+  local name=${PART#*:} flags=()
+  name=${name%%:*}
+  [[ " $shortened " != *" $name "* ]] || flags=(-short)
+  MUST_PASS=$name run_tests "$@" -json -timeout "$slice_timeout" -run "^$name\$" "${flags[@]}"
 }
 
 # required_tests prints the pattern for the required tests. It fails if one no longer exists, since go test would then pass.
@@ -90,6 +125,13 @@ interop_suite() { # how many tests run at a time, paths beside those of the suit
     INTEROP_NODES=3 INTEROP_ROUNDS=${INTEROP_ROUNDS:-3} run_tests interop/run "$suite" -json \
       -run "^($(sort -u "$scalable" | paste -sd'|'))\$"
   }
+  slice_parts() { tests_of "interop/$suite"; }
+  slice() {
+    local scalable=$results/$suite-scalable.txt
+    : >"$scalable"
+    INTEROP_SCALABLE=$scalable run_part_test interop/run "$suite" -parallel "$parallel"
+    [ ! -s "$scalable" ] || INTEROP_NODES=3 run_part_test interop/run "$suite" -parallel "$parallel"
+  }
 }
 
 # end_suite prints the last lines of a suite. After a failure they name the failed tests, because a long log may get lost.
@@ -103,25 +145,34 @@ end_suite() { # status
   grep -aE '^ *--- FAIL: |: SEED=[0-9]+$|^FAIL[[:space:]]+[a-z]|^panic: ' "$failure_log" | sed -n 1,40p | cut -c1-200 || true
 }
 
+run_slice_part() {
+  local known
+  known=$(slice_parts)
+  [[ " ${known//$'\n'/ } " == *" ${PART:-?} "* ]] || { echo "set PART to one of the names that $0 slice_parts prints" >&2; return 2; }
+  if [[ $PART =~ :([0-9]+/[0-9]+)$ ]]; then export SHARD=${BASH_REMATCH[1]}; fi
+  export SEED=${SEED:-1}
+  slice
+}
+
 main() {
   form=${1:-short}
   case $form in
-  fetch | build | parts) "$form" ;;
+  fetch | build | parts | slice_parts) "$form" ;;
   affected) grep -qE "^(go\.(mod|sum)$|\.ci/(suite|go-flags)\.sh$|\.ci/suites/$suite$|$paths)" ;; # by the files on standard input
-  short | long)
+  short | long | slice)
     trap 'end_suite $?' EXIT
     trap 'exit 130' INT TERM
     fetch
     build
-    if [ "$form" = short ]; then
-      short
-    else
-      export EXHAUSTIVE=1 # The tests that sample their cases try all of them.
-      for PART in ${PART:-$(parts)}; do long; done
-    fi
+    [ "$form" = short ] || export EXHAUSTIVE=1 # The tests that sample their cases try all of them.
+    case $form in
+    short) short ;;
+    long) for PART in ${PART:-$(parts)}; do long; done ;;
+    slice) run_slice_part ;;
+    esac
     ;;
   *)
-    echo "usage: $0 [short|long|fetch|build|parts|affected]" >&2
+    echo "usage: $0 [short|long|slice|fetch|build|parts|slice_parts|affected]" >&2
     exit 2
     ;;
   esac

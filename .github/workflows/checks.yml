@@ -114,6 +114,7 @@ jobs:
       matrix:
         suite:
           - arm
+          - bench
           - chart
           - clients
           - cluster

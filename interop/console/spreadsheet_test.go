@@ -18,12 +18,9 @@ import (
 	"gregor/internal/service/console/sheet"
 )
 
-// TestConsoleSpreadsheet lets LibreOffice read an export. It needs Debian's libreoffice-calc-nogui.
+// TestConsoleSpreadsheet lets LibreOffice read an export.
 func TestConsoleSpreadsheet(t *testing.T) {
 	t.Parallel()
-	if os.Getenv("CONSOLE_LIBREOFFICE") == "" {
-		t.Skip("set CONSOLE_LIBREOFFICE=1")
-	}
 	cells := []string{
 		"=1+1", "+1", "-1", "@A1", "'a", "00123", "1.10", "1e5", "2026-01-02", "true", "-9223372036854775808", "18446744073709551615",
 		"<img src=x onerror=alert(1)>&amp;]]>", `{"a":"b,c"}`, "  spaces  ", "a\tb",

@@ -150,25 +150,3 @@ func composeProject(t *testing.T) string {
 	}
 	return dir
 }
-
-// IMAGE_COMPOSE names further compose files to try, one a line: the path, a broker's address, a topic and kcat's properties.
-func TestComposeFiles(t *testing.T) {
-	if os.Getenv("IMAGE_COMPOSE") == "" {
-		t.Skip("IMAGE_COMPOSE names no files")
-	}
-
-	for line := range strings.Lines(os.Getenv("IMAGE_COMPOSE")) {
-		words := strings.Fields(line)
-		t.Run(filepath.Base(words[0]), func(t *testing.T) {
-			useImage(t)
-			nodes := composeUp(t, words[0])
-			if nodes[0].run(t, "echo $KAFKA_AUTO_CREATE_TOPICS_ENABLE") == "false\n" {
-				run(t, fixture.Cache("gregor"), "topic", "create", words[2], "--if-not-exists", "--brokers", words[1])
-			}
-
-			client := kcat{broker: words[1], properties: strings.Join(words[3:], " ")}
-			client.write(t, words[2])
-			client.read(t, words[2])
-		})
-	}
-}

@@ -16,6 +16,7 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/internal/testing/seeds"
 	"gregor/interop/fixture"
 )
 
@@ -111,7 +112,7 @@ func TestApplications(t *testing.T) {
 	input := filepath.Join(t.TempDir(), "orders.jsonl")
 	fixture.Check(t, os.WriteFile(input, []byte(orders.String()), 0o644))
 
-	for _, app := range applications() {
+	for _, app := range seeds.Shard(t, applications()) {
 		t.Run(app.name, func(t *testing.T) {
 			t.Parallel()
 			app.check(t, input)

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/internal/testing/seeds"
 	"gregor/interop/fixture"
 )
 
@@ -32,7 +33,7 @@ func runGroups(t *testing.T, l layout) {
 	groups, expected := suiteFiles(t)
 	only := strings.Fields(os.Getenv("INTEROP_KAFKA_TESTS"))
 	started := 0
-	for i, g := range groups {
+	for i, g := range seeds.Shard(t, groups) {
 		run := jvm{threads: g.threads, layout: l, ports: allPorts / (2 * len(groups))}
 		run.firstPort = firstPort + (2*i+int(l))*run.ports
 		for _, c := range g.classes {

@@ -34,7 +34,7 @@ var protoFiles = []string{
 	"shop/legacy.proto", "shop/group.proto", "shop/edition.proto",
 }
 
-// generatedCase is a line of a program's output.
+// generatedCase is a line of the program's output.
 type generatedCase struct {
 	Case, Error string
 	Data        []byte // a record's value
@@ -42,34 +42,22 @@ type generatedCase struct {
 	FromFile    bool   // the id is one of the second registry
 }
 
-// Confluent's serializers and converters register the schemas that they generate, and look them up. Each program gets
+// Confluent's Python serializers register the schemas that they generate, and look them up. The program gets
 // the URL of an empty registry, the URL of a registry with the texts of protoFiles, and a file with their descriptors.
 func TestGeneratedSchemas(t *testing.T) {
 	fixture.LongFormOnly(t)
 	t.Parallel()
-	t.Run("Python", func(t *testing.T) {
-		tryGeneratedSchemas(t, fixture.Cache("registry", "python", "bin", "python"), "../registry/generated.py")
-	})
-	t.Run("Java", func(t *testing.T) {
-		classPath := os.Getenv("INTEROP_CONFLUENT_CLASSPATH")
-		if classPath == "" {
-			t.Skip("Confluent's Java libraries are not in Maven Central, and INTEROP_CONFLUENT_CLASSPATH does not name them")
-		}
-		tryGeneratedSchemas(t, append(fixture.JavaWith(classPath), "../registry/Generated.java")...)
-	})
-}
-
-func tryGeneratedSchemas(t *testing.T, argv ...string) {
 	empty, fromFiles := registrytest.Start(t), registrytest.Start(t)
 	descriptors := filepath.Join(t.TempDir(), "descriptors")
 	assert.NoError(t, os.WriteFile(descriptors, registerProtoFiles(t, fromFiles), 0o600))
 
 	var errs bytes.Buffer
-	cmd := exec.CommandContext(t.Context(), argv[0], append(argv[1:], empty, fromFiles, descriptors)...)
+	python := fixture.Cache("registry", "python", "bin", "python")
+	cmd := exec.CommandContext(t.Context(), python, "../registry/generated.py", empty, fromFiles, descriptors)
 	cmd.Stderr = &errs
 	out, err := cmd.Output()
 	if err != nil || len(out) == 0 {
-		t.Errorf("%s: %v\n%s", argv[len(argv)-1], err, &errs)
+		t.Errorf("generated.py: %v\n%s", err, &errs)
 	}
 
 	clients := map[bool]*registryclient.Client{

@@ -15,6 +15,7 @@ import (
 
 	"gregor/internal/testing/assert"
 	"gregor/internal/testing/await"
+	"gregor/internal/testing/seeds"
 	"gregor/interop/fixture"
 )
 
@@ -87,7 +88,7 @@ func (s *sample) stableFacts() (facts string) {
 }
 
 func TestTakeOverAndGoBack(t *testing.T) {
-	for _, from := range sources() {
+	for _, from := range seeds.Shard(t, sources()) {
 		t.Run(from.name, func(t *testing.T) {
 			t.Parallel()
 			c := newCluster(t, from.source)

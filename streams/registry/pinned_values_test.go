@@ -376,12 +376,18 @@ func pinnedText(values []pinned) string {
 	return text.String()
 }
 
+// A recording can pin bytes only if the next recording is the same. RECORD_BYTES names a file that keeps it.
 func TestRecordPinnedBytes(t *testing.T) {
+	text := pinnedText(pinnedValues(hashingRegistry(t)))
+	if again := pinnedText(pinnedValues(hashingRegistry(t))); again != text {
+		t.Fatalf("two recordings differ:\n%s\n%s", text, again)
+	}
+
 	file := os.Getenv("RECORD_BYTES")
 	if file == "" {
-		t.Skip("RECORD_BYTES names no file")
+		return
 	}
-	if err := os.WriteFile(file, []byte(pinnedText(pinnedValues(hashingRegistry(t)))), 0o600); err != nil {
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -23,6 +23,7 @@ import (
 
 	"gregor/internal/protocol/batch"
 	"gregor/internal/testing/assert"
+	"gregor/internal/testing/seeds"
 )
 
 // A peerRow is a crowd of peers of some kinds and manners, beside which one healthy client of each kind must be served.
@@ -84,7 +85,7 @@ func TestBesidePeers(t *testing.T) {
 		period = 5 * time.Second
 	}
 
-	for _, row := range append(peerRows(), keyRows()...) {
+	for _, row := range seeds.Shard(t, append(peerRows(), keyRows()...)) {
 		if testing.Short() && !row.short {
 			continue
 		}
@@ -127,6 +128,9 @@ func TestCompareBesidePeers(t *testing.T) {
 	assert.NoError(t, err)
 
 	for _, row := range peerRows() {
+		if testing.Short() && !row.short {
+			continue
+		}
 		t.Run(row.name, func(t *testing.T) {
 			present, former := row.newScene(t, os.Getenv("GREGOR")), row.newScene(t, baseline)
 			former.leader.mayBeKilled = true

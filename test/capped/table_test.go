@@ -20,6 +20,7 @@ import (
 
 	"gregor/internal/protocol/batch"
 	"gregor/internal/testing/assert"
+	"gregor/internal/testing/seeds"
 )
 
 // A row is one way in which a node can be large.
@@ -55,7 +56,7 @@ func TestAtSize(t *testing.T) {
 		t.Fatalf("SCALE is %q, want a positive number", os.Getenv("SCALE"))
 	}
 
-	for _, row := range rows() {
+	for _, row := range seeds.Shard(t, rows()) {
 		if testing.Short() && !row.short {
 			continue
 		}

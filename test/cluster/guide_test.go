@@ -21,6 +21,7 @@ import (
 	"gregor/internal/testing/assert"
 	"gregor/internal/testing/await"
 	"gregor/internal/testing/process"
+	"gregor/internal/testing/seeds"
 )
 
 // TestProcedures runs each procedure of the guide from the page's own commands, once as written and once with an interruption.
@@ -30,7 +31,7 @@ import (
 func TestProcedures(t *testing.T) {
 	t.Parallel()
 	g := readGuide(t)
-	for _, p := range procedures() {
+	for _, p := range seeds.Shard(t, procedures()) {
 		if !onlyRequiredProcedures() {
 			t.Run(p.name, func(t *testing.T) { p.rehearse(t, g, false) })
 		}

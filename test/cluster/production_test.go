@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"gregor/internal/testing/await"
+	"gregor/internal/testing/seeds"
 )
 
 const (
@@ -46,7 +47,7 @@ func TestProduction(t *testing.T) {
 		p.checkFeaturesWereUsed()
 	})
 
-	for _, f := range faults {
+	for _, f := range seeds.Shard(t, faults) {
 		if f.short || !testing.Short() {
 			t.Run(f.name, f.run)
 		}

@@ -64,13 +64,17 @@ func (r *release) copyProgram(t *testing.T) { r.run(t, "cp /proc/"+r.processes()
 
 // TestRestarts is not parallel, because it measures time. The suite chart runs it twice, for ten restarts in all.
 func TestRestarts(t *testing.T) {
-	const restarts, limit = 5, 5 * time.Second
+	const limit = 5 * time.Second
+	restarts := 5
+	if testing.Short() {
+		restarts = 1
+	}
 	r := newRelease(t)
 	r.place(t, "m1", "m2", "m3")
 	// A frequent check lets preferred elections meet the restarts, which the usual five minutes would leave to chance.
 	r.install(t, setConfig("leader.imbalance.check.interval.seconds", "10"))
 
-	r.step(t, "five restarts", func(t *testing.T) {
+	r.step(t, "restarts", func(t *testing.T) {
 		for i := range restarts {
 			r.run(t, "kubectl rollout restart statefulset/gregor; kubectl rollout status statefulset/gregor --timeout=8m")
 			r.awaitHealthy(t)

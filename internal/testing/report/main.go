@@ -5,6 +5,8 @@
 //	go test -json ./... | report tests SUITE TIMES   prints failures, and appends the durations to the file TIMES
 //	report run SUITE TIMES REPEATED COMMAND...       runs go test -json and does the same, and repeats failed set-ups
 //	report coverage PROFILE LIST                     prints each package's coverage, and checks those in the file LIST
+//
+// If the variable MUST_PASS names a test, report run fails unless that test has passed.
 package main
 
 import (
@@ -67,7 +69,7 @@ func runSuite(suite, timesFile, repeatedFile string, command []string) error {
 	}
 	defer repeated.Close()
 
-	r := repeater{suite: suite, out: os.Stdout, repeated: repeated}
+	r := repeater{mustPass: os.Getenv("MUST_PASS"), suite: suite, out: os.Stdout, repeated: repeated}
 	r.run = func(flags ...string) (outcome, error) { return runTests(slices.Concat(command, flags), times, suite) }
 	return r.runAll()
 }

@@ -78,12 +78,18 @@ type repeater struct {
 	// run runs the suite's command with further flags of go test, and fails if the command does.
 	run func(flags ...string) (outcome, error)
 
+	// mustPass is empty, or names a test whose skipping or absence fails the run.
+	mustPass string
+
 	suite         string
 	out, repeated io.Writer
 }
 
 func (r repeater) runAll() error {
 	first, err := r.run()
+	if err == nil && r.mustPass != "" && !slices.Contains(first.passed, r.mustPass) {
+		return fmt.Errorf("%s was skipped, or does not exist", r.mustPass)
+	}
 	if err == nil || first.failedForGood || len(first.failedInSetUp) == 0 {
 		return err
 	}

@@ -76,3 +76,12 @@ func TestOnlyFailedSetUpsAreRepeated(t *testing.T) {
 		assert.Equal(t, "the repeated tests after "+c.what, repeated.String(), c.repeated)
 	}
 }
+
+func TestATestThatMustPassMayNotBeSkipped(t *testing.T) {
+	for lines, succeeds := range map[string]bool{"pass TestA\npass -\n": true, "skip TestA\npass -\n": false, "pass TestB\npass -\n": false} {
+		r := repeater{mustPass: "TestA", run: func(...string) (outcome, error) {
+			return reportTests(eventsOf(lines), io.Discard, io.Discard, "cluster")
+		}}
+		assert.Equal(t, "whether the suite passes after "+lines, r.runAll() == nil, succeeds)
+	}
+}
