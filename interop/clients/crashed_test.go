@@ -13,7 +13,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/internal/testing/await"
 	"gregor/interop/fixture"
 )
 
@@ -74,13 +73,8 @@ func TestKafkaRefusesADirectoryWithAJournal(t *testing.T) {
 // startFully starts a node and waits for the end of its start. A node listens earlier, and a stop before the end is not clean.
 func startFully(t *testing.T, s *fixture.Server) {
 	t.Helper()
-	starts := func() int {
-		log, _ := os.ReadFile(s.Log()) // There is none before the first start.
-		return strings.Count(string(log), " started in ")
-	}
-	before := starts()
-	s.Start()
-	await.Until(t, "the node has started", func() (bool, string) { return starts() > before, s.Log() })
+	s.Launch()
+	fixture.Check(t, s.AwaitStart(t.Context()))
 }
 
 // crashWithJournal starts a node, writes numbers until its journal is in use, and kills it.

@@ -147,16 +147,11 @@ func (m *oldMove) startTarget() {
 	trusting := []string{"ssl.truststore.type=PEM", "ssl.truststore.location=" + trust}
 	login := plainLogin + `username="admin" password="secret" user_admin="secret" user_app="secret";`
 	m.gregor = fixture.NewCluster(m.T, 3)
-	var voters []string
+	quorum := fixture.NewQuorum(m.T, 3)
 	for i, node := range m.gregor.Nodes {
-		controller := fixture.FreeAddr(m.T)
-		voters = append(voters, fmt.Sprintf("%d@%s", i+1, controller))
-		node.Settings[0] = "listeners=CLIENTS://" + node.Addr + ",CONTROLLER://" + controller
-	}
-	for i, node := range m.gregor.Nodes {
-		node.Settings = slices.Concat(node.Settings, trusting, []string{
-			fmt.Sprint("node.id=", i+1), "process.roles=broker,controller", "controller.quorum.voters=" + strings.Join(voters, ","),
-			"controller.listener.names=CONTROLLER", "inter.broker.listener.name=CLIENTS",
+		node.Settings[0] = "listeners=CLIENTS://" + node.Addr + ",CONTROLLER://" + quorum[i+1]
+		node.Settings = slices.Concat(node.Settings, trusting, quorum.Membership(i+1), []string{
+			"inter.broker.listener.name=CLIENTS",
 			"listener.security.protocol.map=CLIENTS:SASL_SSL,CONTROLLER:SASL_SSL", "ssl.keystore.type=PEM", "ssl.keystore.location=" + keys,
 			"sasl.enabled.mechanisms=PLAIN", "sasl.mechanism.inter.broker.protocol=PLAIN", "sasl.mechanism.controller.protocol=PLAIN",
 			"listener.name.clients.plain.sasl.jaas.config=" + login, "listener.name.controller.plain.sasl.jaas.config=" + login,

@@ -37,10 +37,7 @@ func TestUpgrade(t *testing.T) {
 // wantRefusedStart starts a program on the directories of a stopped node.
 func wantRefusedStart(t *testing.T, s *fixture.Server, program, part string) {
 	t.Helper()
-	args := []string{"server"}
-	for _, setting := range s.Settings {
-		args = append(args, "--override", setting)
-	}
+	args := s.CommandLine()[1:]
 	if got := fixture.Tool(t, "", program, args...); got.Status == 0 || !strings.Contains(got.Errs, part) {
 		t.Fatalf("status %d, want a refusal with %q:\n%s", got.Status, part, got.Errs)
 	}

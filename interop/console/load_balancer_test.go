@@ -5,11 +5,9 @@
 package console
 
 import (
-	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
-	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -44,16 +42,12 @@ func (b *loadBalancer) start(t *testing.T) (address string) {
 // startClusterWithLogins returns three nodes and their HTTP addresses. Clients of the nodes' first listener need no login.
 func startClusterWithLogins(t *testing.T, settings []string) (c *fixture.Cluster, consoles []string) {
 	c = fixture.NewCluster(t, 3)
-	var voters []string
+	quorum := fixture.NewQuorum(t, 3)
 	for i, s := range c.Nodes {
-		controller := fixture.FreeAddr(t)
-		voters, consoles = append(voters, fmt.Sprintf("%d@%s", i+1, controller)), append(consoles, fixture.FreeAddr(t))
-		s.Settings[0] += ",CONTROLLER://" + controller + ",SASL_PLAINTEXT://" + fixture.FreeAddr(t)
-	}
-	for i, s := range c.Nodes {
-		s.Settings = append(s.Settings, fmt.Sprint("node.id=", i+1), "gregor.http.listener="+consoles[i],
-			"process.roles=broker,controller", "controller.quorum.voters="+strings.Join(voters, ","),
-			"controller.listener.names=CONTROLLER",
+		consoles = append(consoles, fixture.FreeAddr(t))
+		s.Settings[0] = quorum.Listeners(i+1, s.Addr) + ",SASL_PLAINTEXT://" + fixture.FreeAddr(t)
+		s.Settings = append(s.Settings, quorum.Membership(i+1)...)
+		s.Settings = append(s.Settings, "gregor.http.listener="+consoles[i],
 			"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT",
 			"inter.broker.listener.name=PLAINTEXT", "sasl.enabled.mechanisms=OAUTHBEARER,SCRAM-SHA-512", "gregor.audit.topic=audit",
 			"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS;User:ann",

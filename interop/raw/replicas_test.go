@@ -183,17 +183,13 @@ func startClusters(t *testing.T) *clusters {
 
 func startThree(t *testing.T, p program) []*Server {
 	t.Helper()
-	addrs, err := freeAddrs(4)
-	if err != nil {
-		t.Fatal(err)
-	}
-	dir := t.TempDir()
+	dir, controller := t.TempDir(), fixture.FreeAddr(t)
 	servers, errs := make([]*Server, 3), make([]error, 3)
 	var wg sync.WaitGroup
 	for i := range servers {
 		wg.Go(func() {
 			// A broker that hangs must stay registered and in sync, and no leader may change by itself.
-			servers[i], errs[i] = p.start(dir, i+1, addrs[i+1], addrs[0], "broker.session.timeout.ms=60000",
+			servers[i], errs[i] = p.start(dir, i+1, controller, "broker.session.timeout.ms=60000",
 				"replica.lag.time.max.ms=120000", "auto.leader.rebalance.enable=false", "initial.broker.registration.timeout.ms=300000")
 			if errs[i] == nil {
 				t.Cleanup(servers[i].Stop)
@@ -217,7 +213,7 @@ func (c *clusters) awaitBrokers(n int) {
 }
 
 func (c *clusters) signal(id int, signal syscall.Signal) {
-	if err := errors.Join(c.kafka[id-1].process.Process.Signal(signal), c.gregor[id-1].process.Process.Signal(signal)); err != nil {
+	if err := errors.Join(c.kafka[id-1].node.Signal(signal), c.gregor[id-1].node.Signal(signal)); err != nil {
 		c.t.Fatal(err)
 	}
 }

@@ -3,9 +3,8 @@
 package raw
 
 import (
-	"errors"
+	"context"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,6 +13,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/testing/freeport"
+	"gregor/internal/testing/localgregor"
 )
 
 // clusterID is the id of both clusters.
@@ -22,8 +24,7 @@ const clusterID = "aW50ZXJvcC1vZi1ncmVnbw"
 // Server is a node with a directory of its own.
 type Server struct {
 	*Broker
-	process *exec.Cmd
-	log     *os.File
+	node localgregor.Node
 }
 
 // program is Kafka or Gregor: the commands that format a directory and run a node.
@@ -52,29 +53,20 @@ func StartKafka(libs, dir string) (*Server, error) { return kafkaProgram(libs).s
 func StartGregor(path, dir string) (*Server, error) { return gregorProgram(path).startAlone(dir) }
 
 func (p program) startAlone(dir string) (*Server, error) {
-	addrs, err := freeAddrs(2)
+	controller, err := freeport.Addr()
 	if err != nil {
 		return nil, err
 	}
-	return p.start(dir, 1, addrs[1], addrs[0])
+	return p.start(dir, 1, controller)
 }
 
-// freeAddrs returns n different addresses at which nothing listens.
-func freeAddrs(n int) ([]string, error) {
-	var addrs []string
-	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			return nil, err
-		}
-		addrs = append(addrs, l.Addr().String())
-		defer func() { _ = l.Close() }() // They stay taken until all are known.
+// start formats and runs the broker with an id. Broker 1 is also the only controller.
+func (p program) start(dir string, id int, controller string, more ...string) (*Server, error) {
+	addr, err := freeport.Addr()
+	if err != nil {
+		return nil, err
 	}
-	return addrs, nil
-}
 
-// start formats and runs the broker with an id at addr. Broker 1 is also the only controller.
-func (p program) start(dir string, id int, addr, controller string, more ...string) (*Server, error) {
 	base := filepath.Join(dir, fmt.Sprint(p.name, id))
 	roles, listeners := "broker", "PLAINTEXT://"+addr
 	format := slices.Concat(p.format[1:], []string{"format", "-t", clusterID, "-c", base + ".properties"})
@@ -101,15 +93,12 @@ func (p program) start(dir string, id int, addr, controller string, more ...stri
 	if out, err := exec.Command(p.format[0], format...).CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("%s: format: %w: %s", p.name, err, out)
 	}
-	log, err := os.Create(base + ".log")
-	if err != nil {
-		return nil, err
+
+	s := &Server{
+		Broker: NewBroker(p.name, addr, base),
+		node:   localgregor.Node{Addr: addr, LogFile: base + ".log", Env: []string{"GREGOR_GREGOR_HTTP_LISTENER=none"}},
 	}
-	s := &Server{Broker: NewBroker(p.name, addr, base), log: log}
-	s.process = exec.Command(p.run[0], slices.Concat(p.run[1:], []string{base + ".properties"})...)
-	s.process.Stdout, s.process.Stderr = log, log
-	s.process.Env = append(os.Environ(), "GREGOR_GREGOR_HTTP_LISTENER=none")
-	return s, s.process.Start()
+	return s, s.node.LaunchCommand(slices.Concat(p.run, []string{base + ".properties"})...)
 }
 
 // Await waits until the broker serves clients.
@@ -117,21 +106,20 @@ func (s *Server) Await(timeout time.Duration) error { return s.awaitBrokers(1, t
 
 // awaitBrokers waits until the broker serves clients, and knows of n brokers.
 func (s *Server) awaitBrokers(n int, timeout time.Duration) error {
-	for end := time.Now().Add(timeout); ; time.Sleep(100 * time.Millisecond) {
-		if m, ok := s.ask(frameOf(kmsg.NewPtrMetadataRequest())).resp.(*kmsg.MetadataResponse); ok && len(m.Brokers) == n {
-			return nil
+	err := localgregor.Cluster{&s.node}.Await(context.Background(), timeout, func() error {
+		if m, ok := s.ask(frameOf(kmsg.NewPtrMetadataRequest())).resp.(*kmsg.MetadataResponse); !ok || len(m.Brokers) != n {
+			return fmt.Errorf("it does not list %d brokers", n)
 		}
-		if time.Now().After(end) {
-			log, err := os.ReadFile(s.log.Name())
-			return errors.Join(fmt.Errorf("%s does not list %d brokers after %v:\n%s", s.Name, n, timeout, log), err)
-		}
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("%s: %w\n%s", s.Name, err, s.node.Output())
 	}
+	return nil
 }
 
 // Stop ends the process.
 func (s *Server) Stop() {
 	s.Close()
-	_ = s.process.Process.Kill()
-	_ = s.process.Wait()
-	_ = s.log.Close()
+	s.node.Kill()
 }

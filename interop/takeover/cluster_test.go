@@ -5,7 +5,6 @@
 package takeover
 
 import (
-	"context"
 	"crypto/sha256"
 	"fmt"
 	"io/fs"
@@ -19,10 +18,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"gregor/internal/security/certs/certstest"
 	"gregor/internal/testing/await"
+	"gregor/internal/testing/localgregor"
 	"gregor/internal/testing/process"
 	"gregor/interop/fixture"
 )
@@ -59,7 +57,7 @@ type node struct {
 	id                                         int
 	roles, dir                                 string
 	addr, saslAddr, secureAddr, controllerAddr string
-	process                                    *process.Process
+	server                                     localgregor.Node
 	// isHandedOver tells that the node uses the properties file that gregor handover has written.
 	isHandedOver bool
 }
@@ -236,10 +234,9 @@ func (c *cluster) run(n *node, command ...string) fixture.Result {
 }
 
 func (c *cluster) launch(n *node, argv []string) {
-	p, err := process.StartWithLog(exec.Command(argv[0], argv[1:]...), filepath.Join(n.dir, "output"))
-	fixture.Check(c.t, err)
-	c.t.Cleanup(p.Kill)
-	n.process = p
+	n.server.Addr, n.server.LogFile = n.addr, filepath.Join(n.dir, "output")
+	fixture.Check(c.t, n.server.LaunchCommand(argv...))
+	c.t.Cleanup(n.server.Process.Kill)
 }
 
 func (c *cluster) startKafka() {
@@ -260,47 +257,29 @@ func (c *cluster) startGregor() {
 	c.awaitInSync()
 }
 
+func (c *cluster) servers() (all localgregor.Cluster) {
+	for _, n := range c.nodes {
+		all = append(all, &n.server)
+	}
+	return all
+}
+
+// awaitInSync asks only the brokers, because a node that is only a controller serves no clients.
 func (c *cluster) awaitInSync() {
 	c.t.Helper()
+	ctx := c.t.Context()
 	for seed := range strings.SplitSeq(c.seeds(), ",") {
-		client := fixture.Connect(c.t, seed)
-		fixture.Check(c.t, await.Success(patience, func() error { return c.checkInSync(kadm.NewClient(client)) }))
-		client.Close()
+		fixture.Check(c.t, c.servers().Await(ctx, patience, func() error { return localgregor.CheckInSync(ctx, seed, c.brokers()) }))
 	}
 }
 
-func (c *cluster) checkInSync(admin *kadm.Client) error {
-	for _, n := range c.nodes {
-		if n.process.Ended() {
-			c.t.Fatalf("node %d has ended with status %d", n.id, n.process.Status())
-		}
-	}
-	ctx, cancel := context.WithTimeout(c.t.Context(), 5*time.Second)
-	defer cancel()
-	m, err := admin.Metadata(ctx)
-	if err != nil || len(m.Brokers) != c.brokers() {
-		return fmt.Errorf("%d of %d brokers answer: %w", len(m.Brokers), c.brokers(), err)
-	}
-
-	m.Topics.EachPartition(func(p kadm.PartitionDetail) {
-		if p.Leader < 0 || len(p.ISR) < len(p.Replicas) {
-			err = fmt.Errorf("%s-%d has the leader %d and the ISR %v", p.Topic, p.Partition, p.Leader, p.ISR)
-		}
-	})
-	return err
-}
-
-func (c *cluster) kill() {
-	for _, n := range c.nodes {
-		n.process.Kill()
-	}
-}
+func (c *cluster) kill() { c.servers().Kill() }
 
 // stop stops the brokers first, one after another. Nodes that are also controllers stop together, while they have a majority.
 func (c *cluster) stop() {
 	var stopping sync.WaitGroup
 	for _, n := range slices.Backward(c.nodes) {
-		stopping.Go(func() { _ = n.process.Stop(patience) }) // A JVM's status tells of the signal.
+		stopping.Go(func() { _ = n.server.Stop(patience) }) // A JVM's status tells of the signal.
 		if n.roles == broker || c.withZooKeeper {
 			stopping.Wait()
 		}
@@ -333,8 +312,7 @@ func (c *cluster) checksums() string {
 func (c *cluster) logs() string {
 	var all strings.Builder
 	for _, n := range c.nodes {
-		output, _ := os.ReadFile(filepath.Join(n.dir, "output"))
-		fmt.Fprintf(&all, "node %d:\n%s\n", n.id, output[max(0, len(output)-20_000):])
+		fmt.Fprintf(&all, "node %d:\n%s\n", n.id, n.server.LogTail(20_000))
 	}
 	return all.String()
 }

@@ -46,13 +46,13 @@ func TestHandoverWithLostDisks(t *testing.T) {
 				s.produce(s.producer(), topic, 0, committed, 10)
 			}
 
-			fixture.Check(t, brokers[0].process.Stop(patience))
-			fixture.Check(t, brokers[1].process.Stop(patience))
+			fixture.Check(t, brokers[0].server.Stop(patience))
+			fixture.Check(t, brokers[1].server.Stop(patience))
 			alone := s.producer(kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite())
 			s.produce(alone, "one", 0, ofLastLeader, 10)
 			s.produce(alone, "two", 0, ofLastLeader, 10)
-			fixture.Check(t, brokers[2].process.Stop(patience))
-			fixture.Check(t, s.nodes[0].process.Stop(patience))
+			fixture.Check(t, brokers[2].server.Stop(patience))
+			fixture.Check(t, s.nodes[0].server.Stop(patience))
 
 			plan := filepath.Join(t.TempDir(), "plan")
 			if said := s.run(s.nodes[0], "handover", "plan", plan).Good(t).Out; !strings.Contains(said, "min.insync.replicas=1: one\n") {
@@ -78,7 +78,7 @@ func TestHandoverWithLostDisks(t *testing.T) {
 			assert.Equal(t, "broker 2 keeps its records of one", bytes.HasPrefix(brokers[0].records("kafka.data", "one-0"), before), true)
 
 			if name == "last" { // These are the guide's steps for a partition that stays offline.
-				_ = brokers[2].process.Stop(patience) // A JVM's status tells of the signal.
+				_ = brokers[2].server.Stop(patience) // A JVM's status tells of the signal.
 				fixture.Tool(t, "", fixture.Cache("gregor"), "kafka-leader-election", "--bootstrap-server", brokers[0].addr,
 					"--election-type", "unclean", "--topic", "one", "--partition", "0").Good(t)
 				s.launch(brokers[2], s.java("kafka.Kafka", brokers[2].file()))

@@ -64,14 +64,14 @@ func (s *sample) diverge() {
 	s.produce(alone, "split", 0, 1, 10)
 	signal := func(signal syscall.Signal) {
 		for _, n := range s.nodes[1:] {
-			fixture.Check(s.t, n.process.Signal(signal))
+			fixture.Check(s.t, n.server.Signal(signal))
 		}
 	}
 
 	// Each follower has at most one fetch under way, which gets at most 1 MiB.
 	signal(syscall.SIGSTOP)
 	s.produce(alone, "split", 0, 1500, 1000)
-	s.nodes[0].process.Kill()
+	s.nodes[0].server.Kill()
 	signal(syscall.SIGCONT)
 
 	s.awaitPartition("split", `leader [23] .* ISR \[2 3\]`)

@@ -66,7 +66,7 @@ func TestRoundTrip(t *testing.T) {
 // change stops the cluster with an open transaction, lets start replace it, and commits that transaction.
 func (r *roundTrip) change(when string, start func()) {
 	if r.lags {
-		_ = r.nodes[r.changes].process.Stop(patience) // A JVM's status tells of the signal.
+		_ = r.nodes[r.changes].server.Stop(patience) // A JVM's status tells of the signal.
 		r.shop.awaitProgress("without one broker")
 	}
 	r.produce(r.producer(kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(100_000)), "orders", 2, 1500, 1000)

@@ -24,6 +24,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/testing/assert"
+	"gregor/internal/testing/localgregor"
 )
 
 // shortExpiry lets everything that the churn leaves behind expire within about a minute.
@@ -113,14 +114,15 @@ type cluster struct {
 // newCluster prepares three nodes.
 func newCluster(t *testing.T) *cluster {
 	c := &cluster{t: t}
-	var voters []string
+	quorum := localgregor.Quorum{}
 	for id := 1; id <= 3; id++ {
 		n := newNode(t, id, 256*mib)
-		c.nodes, voters = append(c.nodes, n), append(voters, fmt.Sprintf("%d@%s", id, n.controller))
+		c.nodes = append(c.nodes, n)
+		quorum[id] = n.controller
 	}
 	for _, n := range c.nodes {
 		n.set(shortExpiry...)
-		n.set("controller.quorum.voters="+strings.Join(voters, ","), "default.replication.factor=3", "min.insync.replicas=2")
+		n.set(quorum.Voters(), "default.replication.factor=3", "min.insync.replicas=2")
 	}
 	return c
 }

@@ -25,6 +25,7 @@ import (
 	"gregor/internal/testing/await"
 	"gregor/internal/testing/cgroup"
 	"gregor/internal/testing/freeport"
+	"gregor/internal/testing/localgregor"
 	"gregor/internal/testing/process"
 )
 
@@ -37,7 +38,6 @@ type node struct {
 	id     int
 	limit  int64
 	folder string
-	log    string
 	group  *cgroup.Group // It is nil where none can be made.
 
 	program         string
@@ -45,11 +45,10 @@ type node struct {
 	mayBeKilled     bool // It is set for the baseline of a benchmark.
 
 	broker, controller, admin, registry, gateway, connect, collector string
-	properties                                                       []string
 
-	process *process.Process // It is nil while the node is down.
-	peak    int64            // the largest resident size of all its processes so far
-	spent   time.Duration    // the CPU time of its former processes
+	process localgregor.Node
+	peak    int64         // the largest resident size of all its processes so far
+	spent   time.Duration // the CPU time of its former processes
 }
 
 func newNode(t *testing.T, id int, limit int64) *node {
@@ -57,20 +56,21 @@ func newNode(t *testing.T, id int, limit int64) *node {
 		t.Fatal("set GREGOR to the absolute path of the program")
 	}
 
-	n := &node{t: t, id: id, limit: limit, folder: t.TempDir(), log: filepath.Join(t.ArtifactDir(), fmt.Sprintf("node%d.log", id))}
+	n := &node{t: t, id: id, limit: limit, folder: t.TempDir()}
 	n.program = os.Getenv("GREGOR")
 	for _, addr := range []*string{&n.broker, &n.controller, &n.admin, &n.registry, &n.gateway, &n.connect, &n.collector} {
 		*addr = assert.Must(freeport.Addr())
 	}
-	n.properties = []string{
-		fmt.Sprint("node.id=", id), "process.roles=broker,controller", "controller.listener.names=CONTROLLER",
-		"listeners=PLAINTEXT://" + n.broker + ",CONTROLLER://" + n.controller,
-		fmt.Sprintf("controller.quorum.voters=%d@%s", id, n.controller), "log.dirs=" + n.data(),
-		"gregor.http.listener=" + n.admin, "gregor.http.pprof.enable=true",
-		"registry.listeners=http://" + n.registry, "gateway.listeners=http://" + n.gateway, "connect.listeners=http://" + n.connect,
-		"gregor.events.listener=" + n.collector, "gregor.events.topics=pageview:pageviews",
-		"group.initial.rebalance.delay.ms=0", "auto.create.topics.enable=false",
+	n.process = localgregor.Node{
+		Addr: n.broker, DataDir: n.data(), LogFile: filepath.Join(t.ArtifactDir(), fmt.Sprintf("node%d.log", id)),
+		Settings: localgregor.Quorum{id: n.controller}.Settings(id, n.broker), Spawn: n.spawn,
 	}
+	n.set(
+		"gregor.http.listener="+n.admin, "gregor.http.pprof.enable=true",
+		"registry.listeners=http://"+n.registry, "gateway.listeners=http://"+n.gateway, "connect.listeners=http://"+n.connect,
+		"gregor.events.listener="+n.collector, "gregor.events.topics=pageview:pageviews",
+		"group.initial.rebalance.delay.ms=0", "auto.create.topics.enable=false",
+	)
 
 	var err error
 	n.group, err = cgroup.New(limit)
@@ -86,32 +86,27 @@ func (n *node) data() string { return filepath.Join(n.folder, "data") }
 
 // set adds properties, or replaces those of the same names.
 func (n *node) set(properties ...string) {
-	for _, p := range properties {
-		name, _, _ := strings.Cut(p, "=")
-		n.properties = slices.DeleteFunc(n.properties, func(old string) bool { return strings.HasPrefix(old, name+"=") })
-		n.properties = append(n.properties, p)
-	}
+	n.process.Settings = append(n.process.Settings, properties...)
 }
 
 func (n *node) launch() {
-	command := []string{n.program, "server"}
+	n.process.Program, n.process.Flags = n.program, nil
 	if !n.withoutServices {
-		command = append(command, "--with", "all")
-	}
-	for _, p := range n.properties {
-		command = append(command, "-o", p)
+		n.process.Flags = []string{"--with", "all"}
 	}
 	if n.group != nil {
-		command = n.group.Enter(command)
+		n.process.Prefix = n.group.Enter(nil)
 	}
+	assert.NoError(n.t, n.process.Launch())
+}
 
-	cmd := exec.Command(command[0], command[1:]...)
+func (n *node) spawn(cmd *exec.Cmd) (*process.Process, error) {
 	cmd.Dir = n.folder
-	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool {
+	cmd.Env = slices.DeleteFunc(cmd.Env, func(v string) bool {
 		return strings.HasPrefix(v, "GOGC=") || strings.HasPrefix(v, "GOMEMLIMIT=")
 	})
 	cmd.SysProcAttr = &unix.SysProcAttr{Pdeathsig: unix.SIGKILL} // A test that times out runs no cleanup.
-	n.process = assert.Must(process.StartWithLog(cmd, n.log))
+	return process.Start(cmd)
 }
 
 func (n *node) awaitServices() {
@@ -138,10 +133,8 @@ func (n *node) stop() {
 	n.t.Helper()
 	n.checkAlive()
 	n.spent += n.cpu()
-	err := n.process.Stop(patience)
-	n.process = nil
-	if err != nil {
-		n.t.Fatalf("node %d stops with %v, want a clean stop", n.id, err)
+	if err := n.process.Stop(patience); err != nil {
+		n.t.Fatalf("node %d: %v", n.id, err)
 	}
 }
 
@@ -150,7 +143,6 @@ func (n *node) kill() {
 	n.checkAlive()
 	n.spent += n.cpu()
 	n.process.Kill()
-	n.process = nil
 }
 
 // checkAlive fails if the node has been killed, or would have been.
@@ -184,9 +176,7 @@ func (n *node) until(what string, attempt func() error) {
 }
 
 func (n *node) finish() {
-	if n.process != nil {
-		n.process.Kill()
-	}
+	n.process.Kill()
 	if n.group != nil {
 		if kills := n.group.Kills(); kills > 0 && !n.mayBeKilled {
 			n.t.Errorf("node %d was KILLED for its limit of %d MiB", n.id, n.limit/mib)
@@ -197,8 +187,7 @@ func (n *node) finish() {
 	}
 
 	if n.t.Failed() {
-		log, _ := os.ReadFile(n.log) // A node that never started has none.
-		n.t.Logf("the log of node %d ends with:\n%s", n.id, log[max(len(log)-1000, 0):])
+		n.t.Logf("the log of node %d ends with:\n%s", n.id, n.process.LogTail(1000))
 	}
 }
 
@@ -248,7 +237,7 @@ func (n *node) liveMemory(profileName string) (int64, error) {
 	if heap == 0 {
 		return 0, errors.New("the heap profile lacks HeapAlloc")
 	}
-	file := filepath.Join(filepath.Dir(n.log), fmt.Sprintf("node%d-%s.heap", n.id, strings.ReplaceAll(profileName, " ", "-")))
+	file := filepath.Join(n.t.ArtifactDir(), fmt.Sprintf("node%d-%s.heap", n.id, strings.ReplaceAll(profileName, " ", "-")))
 	return heap + numberAfter(profile, "# Stack = "), os.WriteFile(file, []byte(profile), 0o600)
 }
 

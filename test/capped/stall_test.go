@@ -27,7 +27,7 @@ func TestStalledDisk(t *testing.T) {
 	c := newCluster(t)
 	stalled := c.nodes[2]
 	disk := loopdisk.New(t, loopdisk.Config{Folder: stalled.folder, Kill: func() {
-		if stalled.process != nil {
+		if stalled.process.Process != nil {
 			_ = stalled.process.Signal(syscall.SIGKILL) // It may have ended by itself.
 		}
 	}})

@@ -7,7 +7,6 @@ package cluster
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -20,6 +19,7 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/testing/assert"
 	"gregor/internal/testing/await"
+	"gregor/internal/testing/localgregor"
 	"gregor/internal/testing/seeds"
 	"gregor/internal/testing/sim/load"
 )
@@ -138,17 +138,17 @@ func (c *cluster) startSeparateControllers(count int) {
 	brokers := len(c.nodes) - count
 	controllers := slices.Clone(c.nodes[brokers:])
 	c.nodes = c.nodes[:brokers]
-	var voters []string
+	quorum := localgregor.Quorum{}
 	for _, n := range controllers {
-		voters = append(voters, fmt.Sprintf("%d@%s:9093", n.id, c.lab.addr(n.id)))
+		quorum[n.id] = c.lab.addr(n.id) + ":9093"
 	}
-	c.settings = append(c.settings, "controller.quorum.voters="+strings.Join(voters, ","))
+	c.settings = append(c.settings, quorum.Voters())
 
 	for _, n := range c.nodes {
 		n.settings = []string{"process.roles=broker", "listeners=PLAINTEXT://" + n.addr()}
 	}
 	for _, n := range controllers {
-		n.settings = []string{"process.roles=controller", "listeners=CONTROLLER://" + c.lab.addr(n.id) + ":9093"}
+		n.settings = []string{"process.roles=controller", "listeners=CONTROLLER://" + quorum[n.id]}
 		n.start()
 		c.t.Cleanup(n.kill)
 	}

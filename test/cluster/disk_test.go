@@ -28,7 +28,7 @@ type disk struct {
 // newDisk moves the node's log directory to a new disk.
 func newDisk(n *node) *disk {
 	d := loopdisk.New(n.c.t, loopdisk.Config{Folder: n.dir, InMemory: true, Kill: func() {
-		if n.process != nil {
+		if !n.isDown() {
 			n.signal(syscall.SIGKILL)
 		}
 	}})

@@ -16,7 +16,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -59,8 +58,12 @@ func (r *rehearsal) newSite(name string, firstHost int) *site {
 
 func (s *site) addNode() *node {
 	host := s.firstHost + len(s.nodes) + 1
-	n := &node{c: s.cluster, id: host, dir: s.r.path(fmt.Sprint("host", host))}
-	n.data = filepath.Join(n.dir, "gregor")
+	dir := s.r.path(fmt.Sprint("host", host))
+	n := s.newNode(host, dir, filepath.Join(dir, "gregor"))
+	n.server.Spawn = func(cmd *exec.Cmd) (*process.Process, error) {
+		cmd.Dir = dir
+		return n.spawn(cmd)
+	}
 	s.t.Cleanup(func() {
 		n.kill()
 		if s.t.Failed() {
@@ -133,16 +136,14 @@ func (s *site) stores(n *node) []string {
 // boot starts the process of a node.
 func (s *site) boot(n *node) {
 	writeLines(s.t, filepath.Join(n.dir, "server.properties"), s.properties(n)...)
-	cmd := exec.Command("ip", append([]string{"netns", "exec", s.lab.namespace(n.id), s.program}, serverArguments...)...)
-	cmd.Dir, cmd.SysProcAttr = n.dir, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	n.process = assert.Must(process.StartWithLog(cmd, filepath.Join(n.dir, "log")))
+	assert.NoError(s.t, n.server.LaunchCommand(append([]string{s.program}, serverArguments...)...))
 }
 
 // start starts the nodes that do not run, and returns when all serve clients.
 func (s *site) start() {
 	s.t.Helper()
 	for _, n := range s.nodes {
-		if n.process == nil {
+		if n.isDown() {
 			s.boot(n)
 		}
 	}
@@ -164,7 +165,7 @@ func (s *site) addAdmin() {
 func (s *site) awaitHealthy() {
 	s.t.Helper()
 	for _, n := range s.nodes {
-		if n.process != nil {
+		if !n.isDown() {
 			s.r.until("gregor cluster status --check --client-config "+s.profile()+" -b "+s.address(n), "")
 		}
 	}

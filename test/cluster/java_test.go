@@ -175,7 +175,7 @@ func (c *javaCluster) await(n *node, request, pattern string) (got string) {
 }
 
 func (c *javaCluster) other(than *node) *node {
-	return c.nodes[slices.IndexFunc(c.nodes, func(n *node) bool { return n != than && n.process != nil })]
+	return c.nodes[slices.IndexFunc(c.nodes, func(n *node) bool { return n != than && !n.isDown() })]
 }
 
 // awaitRows waits until the file has all rows so far, and some that have yet to be inserted.

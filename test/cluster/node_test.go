@@ -7,8 +7,8 @@ package cluster
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
+	"math"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,10 +18,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/internal/testing/await"
+	"gregor/internal/testing/assert"
+	"gregor/internal/testing/localgregor"
 	"gregor/internal/testing/process"
 )
 
@@ -62,11 +62,11 @@ type cluster struct {
 
 // node is one gregor server.
 type node struct {
-	c       *cluster
-	id      int
-	dir     string // for all files of the node
-	data    string
-	process *process.Process // nil while the test has stopped the node
+	c      *cluster
+	id     int
+	dir    string // for all files of the node
+	data   string
+	server localgregor.Node
 
 	mounted bool // data is a file system of its own
 
@@ -76,8 +76,7 @@ type node struct {
 
 	syncs *syncDelay // may be set together with output
 
-	program string   // takes the place of the binary under test, if it is set
-	env     []string // further environment variables
+	program string // takes the place of the binary under test, if it is set
 }
 
 // newCluster prepares n nodes, each a broker and controller. They end with the test.
@@ -105,9 +104,18 @@ func newCluster(t testing.TB, n int, settings ...string) *cluster {
 		if err := os.Mkdir(dir, 0o755); err != nil {
 			t.Fatal(err)
 		}
-		c.nodes = append(c.nodes, &node{c: c, id: i, dir: dir, data: filepath.Join(dir, "data")})
+		c.nodes = append(c.nodes, c.newNode(i, dir, filepath.Join(dir, "data")))
 	}
 	return c
+}
+
+func (c *cluster) newNode(id int, dir, data string) *node {
+	n := &node{c: c, id: id, dir: dir, data: data}
+	n.server = localgregor.Node{
+		Addr: n.addr(), LogFile: filepath.Join(dir, "log"), Spawn: n.spawn,
+		Prefix: []string{"ip", "netns", "exec", c.lab.namespace(id)}, // ip executes the server in its place, so there is one process
+	}
+	return n
 }
 
 // start starts all nodes, and waits until all serve clients.
@@ -122,102 +130,80 @@ func (c *cluster) start() {
 // start launches the process.
 func (n *node) start() {
 	n.c.t.Helper()
-	lab := n.c.lab
-	var voters []string
-	for i := 1; i <= lab.nodes; i++ {
-		voters = append(voters, fmt.Sprintf("%d@%s:9093", i, lab.addr(i)))
+	quorum := localgregor.Quorum{}
+	for id := 1; id <= n.c.lab.nodes; id++ {
+		quorum[id] = n.c.lab.addr(id) + ":9093"
 	}
-	args := []string{"netns", "exec", lab.namespace(n.id), cmp.Or(n.program, gregor), "server"}
-	for _, o := range slices.Concat([]string{
-		fmt.Sprintf("node.id=%d", n.id), "process.roles=broker,controller", "log.dirs=" + n.data, "gregor.http.listener=none",
-		fmt.Sprintf("listeners=PLAINTEXT://%s:9092,CONTROLLER://%s:9093", lab.addr(n.id), lab.addr(n.id)),
-		"controller.listener.names=CONTROLLER", "controller.quorum.voters=" + strings.Join(voters, ","),
+	n.server.Program, n.server.DataDir = cmp.Or(n.program, gregor), n.data
+	n.server.Settings = slices.Concat(quorum.Settings(n.id, n.addr()), []string{
 		"offsets.topic.replication.factor=3", "offsets.topic.num.partitions=5", "group.initial.rebalance.delay.ms=0",
 		"transaction.state.log.replication.factor=3", "transaction.state.log.min.isr=2", "gregor.log.level=debug",
-	}, n.c.settings, n.settings) {
-		args = append(args, "-o", o)
-	}
-	cmd := exec.Command("ip", args...) // ip executes the server in its place, so there is one process
-	cmd.Env = append(os.Environ(), n.env...)
+	}, n.c.settings, n.settings)
+	assert.NoError(n.c.t, n.server.Launch())
+}
+
+func (n *node) spawn(cmd *exec.Cmd) (*process.Process, error) {
 	// If this test is killed, so are the nodes.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	var err error
 	if n.output != nil {
 		cmd.Stdout, cmd.Stderr = n.output, n.output
-		start := process.Start
 		if n.syncs != nil {
-			start = n.syncs.start
+			return n.syncs.start(cmd)
 		}
-		n.process, err = start(cmd)
-	} else {
-		n.process, err = process.StartWithLog(cmd, filepath.Join(n.dir, "log"))
 	}
-	if err != nil {
-		n.c.t.Fatal(err)
-	}
+	return process.Start(cmd)
 }
 
 func (n *node) addr() string { return n.c.lab.addr(n.id) + ":9092" }
 
 func (n *node) signal(s syscall.Signal) {
 	n.c.t.Helper()
-	if err := n.process.Signal(s); err != nil {
+	if err := n.server.Signal(s); err != nil {
 		n.c.t.Errorf("node %d: %v: %v", n.id, s, err)
 	}
 }
 
 // kill sends SIGKILL, and returns when the process has ended.
-func (n *node) kill() {
-	if n.process == nil {
-		return
-	}
-	n.process.Kill()
-	n.process = nil
-}
+func (n *node) kill() { n.server.Kill() }
 
 // stop stops the node as an operator does, with SIGTERM.
 func (n *node) stop() {
 	n.c.t.Helper()
-	if err := n.process.Stop(time.Minute); err != nil {
-		n.c.t.Errorf("stop of node %d: %v", n.id, err)
+	if err := n.server.Stop(time.Minute); err != nil {
+		n.c.t.Errorf("node %d: %v", n.id, err)
 	}
-	n.process = nil
 }
 
 func (n *node) pause()  { n.c.t.Helper(); n.signal(syscall.SIGSTOP) }
 func (n *node) resume() { n.c.t.Helper(); n.signal(syscall.SIGCONT) }
 
+// isDown tells whether the test has stopped the node, or has not started it yet.
+func (n *node) isDown() bool { return n.server.Process == nil }
+
 // ended tells whether the process has ended without being stopped by the test.
-func (n *node) ended() bool { return n.process.Ended() }
+func (n *node) ended() bool { return n.server.Ended() }
 
 // logTailBytes is how many of a log's last bytes a failing test prints.
 const logTailBytes = 12 << 10
 
 func (n *node) printLog() {
-	b, err := os.ReadFile(filepath.Join(n.dir, "log"))
-	if err != nil {
-		n.c.t.Log(err)
-		return
-	}
 	if dir := os.Getenv("LOGS"); dir != "" {
 		name := filepath.Join(dir, fmt.Sprintf("%s-%d.log", strings.ReplaceAll(n.c.t.Name(), "/", "-"), n.id))
-		if err := os.WriteFile(name, b, 0o644); err != nil {
+		if err := os.WriteFile(name, []byte(n.server.LogTail(math.MaxInt)), 0o644); err != nil {
 			n.c.t.Log(err)
 		}
 	}
-	if len(b) > logTailBytes {
-		b = b[len(b)-logTailBytes:]
-	}
-	n.c.t.Logf("node %d:\n%s", n.id, b)
+	n.c.t.Logf("node %d:\n%s", n.id, n.server.LogTail(logTailBytes))
 }
 
-func (c *cluster) addrs() []string {
-	var out []string
+func (c *cluster) servers() (all localgregor.Cluster) {
 	for _, n := range c.nodes {
-		out = append(out, n.addr())
+		all = append(all, &n.server)
 	}
-	return out
+	return all
 }
+
+func (c *cluster) addrs() []string { return c.servers().Addrs() }
 
 // options returns the options of a franz-go client that retries soon and without limit.
 func (c *cluster) options() []kgo.Opt {
@@ -241,62 +227,8 @@ func (c *cluster) client(opts ...kgo.Opt) *kgo.Client {
 	return client
 }
 
-// awaitBrokers waits until every node reports n brokers, and for every partition a leader and all
-// replicas in sync. Asking one node is not enough: it may have been disconnected without noticing.
+// awaitBrokers waits until every running node reports n brokers, and for every partition a leader and all replicas in sync.
 func (c *cluster) awaitBrokers(n int) {
 	c.t.Helper()
-	err := await.Success(90*time.Second, func() error {
-		why := c.notReady(n)
-		if why == "" {
-			return nil
-		}
-		for _, n := range c.nodes {
-			if n.process != nil && n.ended() {
-				c.t.Fatalf("node %d ended by itself: %v", n.id, n.process.Wait())
-			}
-		}
-		return errors.New(why)
-	})
-	if err != nil {
-		c.t.Fatalf("the cluster is incomplete: %v", err)
-	}
-}
-
-// notReady returns what a cluster of n brokers lacks according to one of its nodes.
-func (c *cluster) notReady(n int) string {
-	for _, node := range c.nodes {
-		if node.process == nil {
-			continue
-		}
-		client := c.client(kgo.SeedBrokers(node.addr()))
-		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
-		m, err := kadm.NewClient(client).Metadata(ctx) // a new client asks its seed
-		cancel()
-		client.Close()
-		if err != nil {
-			return fmt.Sprintf("node %d: %v", node.id, err)
-		}
-		if why := missing(m, n); why != "" {
-			return fmt.Sprintf("node %d says: %s", node.id, why)
-		}
-	}
-	return ""
-}
-
-// missing returns what a cluster of n brokers still lacks.
-func missing(m kadm.Metadata, n int) string {
-	if len(m.Brokers) < n {
-		return fmt.Sprintf("%d of %d brokers", len(m.Brokers), n)
-	}
-	for _, topic := range m.Topics.Sorted() {
-		for _, p := range topic.Partitions.Sorted() {
-			switch {
-			case p.Err != nil:
-				return fmt.Sprintf("%s-%d: %v", p.Topic, p.Partition, p.Err)
-			case p.Leader < 0 || len(p.ISR) < len(p.Replicas):
-				return fmt.Sprintf("%s-%d: leader %d, replicas %v, in sync %v", p.Topic, p.Partition, p.Leader, p.Replicas, p.ISR)
-			}
-		}
-	}
-	return ""
+	assert.NoError(c.t, c.servers().AwaitInSync(context.Background(), 90*time.Second, n, slices.Concat(c.options(), c.login)...))
 }

@@ -25,7 +25,7 @@ import (
 // It checks before the end that all witnesses know the cause, although the alert is still pending, and that the node was not impaired.
 func saturate(node int) func(*production) func() {
 	return func(p *production) func() {
-		lift := p.disks[node-1].limit(p.nodes[node-1].process.Pid(), 8_000_000)
+		lift := p.disks[node-1].limit(p.nodes[node-1].server.Pid(), 8_000_000)
 		producer := p.client(kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite(), kgo.MaxBufferedBytes(16<<20),
 			kgo.ProducerBatchCompression(kgo.NoCompression()))
 		p.t.Cleanup(producer.Close)

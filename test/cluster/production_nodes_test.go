@@ -43,7 +43,7 @@ func useUpFiles(node int) func(*production) func() {
 			assert.Must(kmsg.NewPtrListGroupsRequest().RequestWith(p.t.Context(), client.SeedBrokers()[0]))
 		}
 
-		pid := p.nodes[node-1].process.Pid()
+		pid := p.nodes[node-1].server.Pid()
 		open := len(assert.Must(os.ReadDir(fmt.Sprintf("/proc/%d/fd", pid))))
 		var before unix.Rlimit
 		assert.NoError(p.t, unix.Prlimit(pid, unix.RLIMIT_NOFILE, nil, &before))
@@ -114,7 +114,7 @@ func loseMajority(p *production) (end func()) {
 // starve lets a node run for a tenth of the time. Signals do what a CPU quota would, and need no control group.
 func starve(node int) func(*production) func() {
 	return func(p *production) func() {
-		process := p.nodes[node-1].process
+		process := p.nodes[node-1].server.Process
 		return repeat(p.t, 95*time.Millisecond, func(context.Context) {
 			_ = process.Signal(syscall.SIGSTOP) // The test notices if the node has ended.
 			time.Sleep(855 * time.Millisecond)

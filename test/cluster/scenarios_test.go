@@ -329,7 +329,6 @@ var scenarios = []scenario{
 			o.Fatal(err)
 		}
 		if n.ended() { // a controller that cannot write its log may stop
-			n.process = nil
 			n.start()
 		}
 		o.awaitBrokers(3)

@@ -116,7 +116,7 @@ func (y *years) measureProcess(ctx context.Context, n *node, amounts map[string]
 		}
 	}
 
-	open, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", n.process.Pid()))
+	open, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", n.server.Pid()))
 	amounts["open files"] += int64(len(open))
 	return err
 }

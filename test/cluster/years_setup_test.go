@@ -71,7 +71,7 @@ func startYears(t *testing.T, seed uint64) *years {
 	y.renewCertificates()
 	for _, n := range p.nodes {
 		name, value := y.clock.Environment(n.id)
-		n.env, n.program = []string{name + "=" + value}, os.Getenv("RELEASED_GREGOR")
+		n.server.Env, n.program = []string{name + "=" + value}, os.Getenv("RELEASED_GREGOR")
 		n.settings = p.nodeSettings(n)
 		n.start()
 	}
@@ -141,7 +141,7 @@ func (y *years) operate(line string) (output []byte) {
 }
 
 func (y *years) running() []*node {
-	return slices.DeleteFunc(slices.Clone(y.nodes), func(n *node) bool { return n.process == nil })
+	return slices.DeleteFunc(slices.Clone(y.nodes), func(n *node) bool { return n.isDown() })
 }
 
 // awaitReplicas waits until all running nodes are in sync. A node that has ended by itself is a finding, and is started again.
@@ -150,7 +150,7 @@ func (y *years) awaitReplicas() {
 	y.need("all replicas are in sync", func(ctx context.Context) error {
 		for _, n := range y.running() {
 			if n.ended() {
-				y.find("a node has ended by itself", "node %d: %v", n.id, n.process.Wait())
+				y.find("a node has ended by itself", "node %d: %v", n.id, n.server.Wait())
 				n.printLog()
 				n.start()
 			}

@@ -10,7 +10,6 @@ import (
 	"io/fs"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -22,8 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/testing/assert"
-	"gregor/internal/testing/freeport"
-	"gregor/internal/testing/process"
+	"gregor/internal/testing/localgregor"
 	"gregor/internal/testing/seeds"
 	"gregor/internal/testing/sim/logload"
 )
@@ -66,74 +64,55 @@ func TestRealProcesses(t *testing.T) {
 	}
 }
 
-// cluster implements logload.Cluster. Its slices are indexed by a node's id less one.
+// cluster implements logload.Cluster.
 type cluster struct {
-	t                  *testing.T
-	world              logload.World
-	folder             string
-	addrs, controllers []string
-	processes          []*process.Process
+	t     *testing.T
+	world logload.World
+	nodes localgregor.Cluster // nodes[i] has the id i+1
 }
 
 func start(t *testing.T, world logload.World) *cluster {
-	c := &cluster{t: t, world: world, folder: t.TempDir(), processes: make([]*process.Process, world.Brokers)}
-	for range world.Brokers {
-		c.addrs = append(c.addrs, assert.Must(freeport.Addr()))
-	}
-	for range world.Controllers {
-		c.controllers = append(c.controllers, assert.Must(freeport.Addr()))
+	folder := t.TempDir()
+	var tiering []string
+	if world.Tiering {
+		store := filepath.Join(folder, "store")
+		assert.NoError(t, os.Mkdir(store, 0o700))
+		tiering = []string{"gregor.tier.url=" + store}
 	}
 
-	for i := range int32(world.Brokers) {
-		c.Up(i + 1)
+	quorum := assert.Must(localgregor.NewQuorum(world.Controllers))
+	c := &cluster{t: t, world: world, nodes: assert.Must(localgregor.NewCluster(os.Getenv("GREGOR"), folder, world.Brokers, quorum))}
+	t.Cleanup(c.nodes.Kill)
+	for i, n := range c.nodes {
+		dirs := "log.dirs=" + strings.Join(c.Dirs(int32(i+1)), ",")
+		n.Settings = slices.Concat(n.Settings, []string{dirs}, tiering, world.Properties)
+		assert.NoError(t, n.Launch())
 	}
 	return c
 }
 
-func (c *cluster) Up(node int32) {
-	roles, listeners := "broker", "PLAINTEXT://"+c.addrs[node-1]
-	if int(node) <= len(c.controllers) {
-		roles, listeners = "broker,controller", listeners+",CONTROLLER://"+c.controllers[node-1]
-	}
-	var voters []string
-	for i, addr := range c.controllers {
-		voters = append(voters, fmt.Sprintf("%d@%s", i+1, addr))
-	}
-	properties := []string{
-		fmt.Sprintf("node.id=%d", node), "process.roles=" + roles, "listeners=" + listeners, "controller.listener.names=CONTROLLER",
-		"controller.quorum.voters=" + strings.Join(voters, ","), "log.dirs=" + strings.Join(c.Dirs(node), ","), "gregor.http.listener=none",
-	}
-	if c.world.Tiering {
-		store := filepath.Join(c.folder, "store")
-		assert.NoError(c.t, os.MkdirAll(store, 0o700))
-		properties = append(properties, "gregor.tier.url="+store)
-	}
-
-	args := []string{"server"}
-	for _, property := range slices.Concat(properties, c.world.Properties) {
-		args = append(args, "-o", property)
-	}
-	p, err := process.StartWithLog(exec.Command(os.Getenv("GREGOR"), args...), c.logFile(node))
-	assert.NoError(c.t, err)
-	c.t.Cleanup(p.Kill)
-	c.processes[node-1] = p
-}
+func (c *cluster) Up(node int32) { assert.NoError(c.t, c.nodes[node-1].Launch()) }
 
 func (c *cluster) Down(node int32, how logload.Ending) {
-	p := c.processes[node-1]
+	n := c.nodes[node-1]
 	c.checkProcess(node)
 	if how == logload.Kill {
-		p.Kill()
+		n.Kill()
 		return
 	}
-	if err := p.Stop(time.Minute); err != nil {
-		c.t.Logf("node %d stops with %v", node, err) // It may have had no controller to hand its partitions over.
+	if err := n.Stop(time.Minute); err != nil {
+		c.t.Logf("node %d: %v", node, err) // It may have had no controller to hand its partitions over.
 	}
 }
 
 // checkProcess requires that a node still runs, and has never exceeded its memory limit.
 func (c *cluster) checkProcess(node int32) {
-	p := c.processes[node-1]
+	p := c.nodes[node-1].Process
+	if p == nil {
+		c.t.Errorf("node %d is down, want it started again", node)
+		return
+	}
+
 	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.Pid()))
 	_, peak, isRunning := strings.Cut(string(status), "VmHWM:")
 	if !isRunning {
@@ -165,17 +144,17 @@ func (c *cluster) Files(node int32) map[string]int64 {
 }
 
 func (c *cluster) Dial(ctx context.Context, node int32) (net.Conn, error) {
-	return new(net.Dialer).DialContext(ctx, "tcp", c.addrs[node-1])
+	return new(net.Dialer).DialContext(ctx, "tcp", c.nodes[node-1].Addr)
 }
 
 func (c *cluster) Client(opts ...kgo.Opt) *kgo.Client {
-	opts = append(opts, kgo.SeedBrokers(c.addrs...), kgo.AlwaysRetryEOF(), kgo.MetadataMinAge(100*time.Millisecond))
+	opts = append(opts, kgo.SeedBrokers(c.nodes.Addrs()...), kgo.AlwaysRetryEOF(), kgo.MetadataMinAge(100*time.Millisecond))
 	return assert.Must(kgo.NewClient(opts...))
 }
 
 func (c *cluster) Dirs(node int32) (dirs []string) {
 	for i := range c.world.Dirs {
-		dirs = append(dirs, filepath.Join(c.folder, fmt.Sprintf("node%d-%d", node, i)))
+		dirs = append(dirs, fmt.Sprint(c.nodes[node-1].DataDir, "-", i))
 	}
 	return dirs
 }
@@ -184,13 +163,8 @@ func (c *cluster) Note(format string, args ...any) {
 	c.t.Logf("%s %s", time.Now().Format("15:04:05.000"), fmt.Sprintf(format, args...))
 }
 
-func (c *cluster) logFile(node int32) string {
-	return filepath.Join(c.folder, fmt.Sprintf("node%d.log", node))
-}
-
 func (c *cluster) showLogs() {
-	for i := range int32(c.world.Brokers) {
-		log := assert.Must(os.ReadFile(c.logFile(i + 1)))
-		c.t.Logf("node %d:\n%s", i+1, log[max(len(log)-20_000, 0):])
+	for i, n := range c.nodes {
+		c.t.Logf("node %d:\n%s", i+1, n.LogTail(20_000))
 	}
 }

@@ -42,7 +42,7 @@ const (
 // peak returns the largest resident memory that the process has had.
 func (p *process) peak() int64 {
 	p.t.Helper()
-	f, err := os.Open(fmt.Sprintf("/proc/%d/status", p.cmd.Process.Pid))
+	f, err := os.Open(fmt.Sprintf("/proc/%d/status", p.server.Pid()))
 	if err != nil {
 		p.t.Fatal(err)
 	}

@@ -5,7 +5,6 @@
 package program_test
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
 	"context"
@@ -16,7 +15,6 @@ import (
 	"os/signal"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -26,8 +24,11 @@ import (
 
 	"gregor/connect/file"
 	"gregor/internal/cli"
+	"gregor/internal/testing/assert"
 	"gregor/internal/testing/await"
 	"gregor/internal/testing/freeport"
+	"gregor/internal/testing/localgregor"
+	child "gregor/internal/testing/process"
 )
 
 // asGregor is the environment variable that makes this binary behave as the gregor command.
@@ -67,10 +68,9 @@ type process struct {
 	program   string // path of another gregor binary, "" for this test's binary
 	overrides []string
 	env       []string
-	prepare   func(*exec.Cmd) // nil: nothing
-	cmd       *exec.Cmd
-	output    *bufio.Scanner // stdout
-	log       *lines         // stderr
+	prepare   func(*exec.Cmd)  // nil: nothing
+	server    localgregor.Node // Its output is only stdout.
+	log       *lines           // stderr
 }
 
 func newProcess(t testing.TB, overrides ...string) *process {
@@ -79,35 +79,30 @@ func newProcess(t testing.TB, overrides ...string) *process {
 		t.Fatal(err)
 	}
 	p := &process{t: t, dir: t.TempDir(), addr: addr, overrides: overrides}
-	t.Cleanup(func() { p.kill() }) // registered after TempDir: runs before its removal
+	t.Cleanup(p.kill) // registered after TempDir: runs before its removal
 	return p
 }
 
 // launch starts the process and does not wait for anything.
 func (p *process) launch() {
 	p.t.Helper()
-	args := []string{"server", "-o", "log.dirs=" + p.dir, "-o", "listeners=PLAINTEXT://" + p.addr, "-o", "gregor.http.listener=none"}
-	for _, o := range p.overrides {
-		args = append(args, "-o", o)
+	p.server = localgregor.Node{
+		Program: cmp.Or(p.program, os.Args[0]), Addr: p.addr, DataDir: p.dir, Settings: p.overrides,
+		Env: append([]string{asGregor + "=1"}, p.env...), Spawn: p.spawn,
 	}
-	c := exec.Command(cmp.Or(p.program, os.Args[0]), args...)
-	c.Env = append(append(os.Environ(), asGregor+"=1"), p.env...)
+	assert.NoError(p.t, p.server.Launch())
+}
+
+func (p *process) spawn(c *exec.Cmd) (*child.Process, error) {
 	if p.prepare != nil {
 		p.prepare(c)
 	}
 	if _, err := c.StdinPipe(); err != nil {
-		p.t.Fatal(err)
-	}
-	out, err := c.StdoutPipe()
-	if err != nil {
-		p.t.Fatal(err)
+		return nil, err
 	}
 	p.log = &lines{}
 	c.Stderr = p.log
-	if err := c.Start(); err != nil {
-		p.t.Fatal(err)
-	}
-	p.cmd, p.output = c, bufio.NewScanner(out)
+	return child.Start(c)
 }
 
 // start launches the process and waits until it serves.
@@ -122,39 +117,25 @@ func (p *process) start() {
 func (p *process) tryStart() int {
 	p.t.Helper()
 	p.launch()
-	for p.output.Scan() {
-		if strings.Contains(p.output.Text(), "listens on") {
-			go func(s *bufio.Scanner) {
-				for s.Scan() { //nolint:revive // the rest of its output is not needed
-				}
-			}(p.output)
-			return 0
-		}
+	err := p.server.AwaitStart(p.t.Context())
+	if err == nil {
+		return 0
 	}
-	_ = p.cmd.Wait() // the status has the reason
-	status := p.cmd.ProcessState.ExitCode()
-	p.cmd = nil
-	return status
+	if !p.server.Ended() {
+		p.t.Fatalf("%v\n%s", err, p.log)
+	}
+	return p.server.Status()
 }
 
 // kill ends the process with SIGKILL.
-func (p *process) kill() {
-	if p.cmd == nil {
-		return
-	}
-	_ = p.cmd.Process.Kill()
-	_ = p.cmd.Wait() // returns that it was killed
-	p.cmd = nil
-}
+func (p *process) kill() { p.server.Kill() }
 
 // stop ends the process with SIGTERM, and fails the test if its exit status is not 0.
 func (p *process) stop() {
 	p.t.Helper()
-	_ = p.cmd.Process.Signal(syscall.SIGTERM)
-	if err := p.cmd.Wait(); err != nil {
-		p.t.Fatalf("a clean stop: %v\n%s", err, p.log)
+	if err := p.server.Stop(await.Limit); err != nil {
+		p.t.Fatalf("%v\n%s", err, p.log)
 	}
-	p.cmd = nil
 }
 
 // lines keeps the last lines that a process has written.

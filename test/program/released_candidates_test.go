@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"gregor/internal/testing/assert"
-	"gregor/internal/testing/freeport"
+	"gregor/internal/testing/localgregor"
 )
 
 // TestReleasedCandidates opens three nodes with what format version 16 has added: a topic with gregor.flush.replicas=all-but-one, whose
@@ -44,18 +44,10 @@ func TestReleasedCandidates(t *testing.T) {
 // newCandidateNodes returns three brokers whose data is below root. The first is also the only controller.
 func newCandidateNodes(t *testing.T, program string) (nodes []*process, root string) {
 	root = t.TempDir()
-	controller := assert.Must(freeport.Addr())
+	quorum := assert.Must(localgregor.NewQuorum(1))
 	for id := 1; id <= 3; id++ {
-		p := newProcess(t, slices.Concat(keepForever, []string{
-			fmt.Sprint("node.id=", id), "controller.quorum.voters=1@" + controller, "controller.listener.names=CONTROLLER",
-			"broker.heartbeat.interval.ms=200", "broker.session.timeout.ms=2000",
-		})...)
-		if id == 1 {
-			listeners := "listeners=PLAINTEXT://" + p.addr + ",CONTROLLER://" + controller
-			p.overrides = append(p.overrides, "process.roles=broker,controller", listeners)
-		} else {
-			p.overrides = append(p.overrides, "process.roles=broker")
-		}
+		p := newProcess(t, "broker.heartbeat.interval.ms=200", "broker.session.timeout.ms=2000")
+		p.overrides = slices.Concat(keepForever, p.overrides, quorum.Settings(id, p.addr))
 		p.program, p.dir = program, filepath.Join(root, fmt.Sprint(id))
 		nodes = append(nodes, p)
 	}

@@ -21,6 +21,7 @@ import (
 	"gregor/internal/testing/assert"
 	"gregor/internal/testing/await"
 	"gregor/internal/testing/freeport"
+	"gregor/internal/testing/localgregor"
 	"gregor/internal/testing/process"
 )
 
@@ -44,7 +45,7 @@ type Cluster struct {
 	program string
 	page    string
 	example *strings.Replacer
-	nodes   map[int]*process.Process
+	nodes   localgregor.Cluster
 }
 
 // Start follows the page until the administrator has logged in, and all three nodes are healthy.
@@ -53,8 +54,7 @@ type Cluster struct {
 func Start(t testing.TB, checkout, program string, settings ...string) *Cluster {
 	t.Helper()
 	c := &Cluster{
-		Dir: t.TempDir(), t: t, program: assert.Must(filepath.Abs(program)), nodes: map[int]*process.Process{},
-		example: exampleReplacer(),
+		Dir: t.TempDir(), t: t, program: assert.Must(filepath.Abs(program)), example: exampleReplacer(),
 	}
 	for _, page := range []string{Page, continuation} {
 		c.page += string(assert.Must(os.ReadFile(filepath.Join(checkout, page))))
@@ -67,6 +67,7 @@ func Start(t testing.TB, checkout, program string, settings ...string) *Cluster 
 	c.Follow("Write the settings")
 	t.Cleanup(c.logNodesOfFailedTest)
 	for id := 1; id <= Nodes; id++ {
+		c.nodes = append(c.nodes, &localgregor.Node{Addr: host(id), LogFile: c.NodeFile(id, "log")})
 		c.install(id)
 		c.Configure(id, settings...)
 	}
@@ -126,13 +127,12 @@ func (c *Cluster) Configure(id int, settings ...string) {
 // StartNode starts the process of a node with an empty log, and does not wait for the node.
 func (c *Cluster) StartNode(id int) {
 	assert.NoError(c.t, os.RemoveAll(c.NodeFile(id, "log")))
-	server := exec.Command(c.program, "server", "--config", c.NodeFile(id, "server.properties"))
-	c.nodes[id] = assert.Must(process.StartWithLog(server, c.NodeFile(id, "log")))
-	c.t.Cleanup(c.nodes[id].Kill)
+	assert.NoError(c.t, c.nodes[id-1].LaunchCommand(c.program, "server", "--config", c.NodeFile(id, "server.properties")))
+	c.t.Cleanup(c.Node(id).Kill)
 }
 
 // Node returns the latest process of a node, which a test can stop, kill or signal.
-func (c *Cluster) Node(id int) *process.Process { return c.nodes[id] }
+func (c *Cluster) Node(id int) *process.Process { return c.nodes[id-1].Process }
 
 // Restart is one step of a rolling restart: it returns when all replicas are in sync again.
 func (c *Cluster) Restart(id int) {
@@ -144,25 +144,19 @@ func (c *Cluster) Restart(id int) {
 }
 
 // Log returns what a node has printed since its latest start.
-func (c *Cluster) Log(id int) string { return string(assert.Must(os.ReadFile(c.NodeFile(id, "log")))) }
+func (c *Cluster) Log(id int) string { return c.nodes[id-1].Output() }
 
 func (c *Cluster) awaitStart(id int) {
 	c.t.Helper()
-	await.Until(c.t, fmt.Sprint("the start of node ", id), func() (bool, string) {
-		log := c.Log(id)
-		return c.Node(id).Ended() || strings.Contains(log, " started in "), log
-	})
-	if c.Node(id).Ended() {
-		c.t.Fatalf("node %d has ended", id)
-	}
+	assert.NoError(c.t, c.nodes[id-1].AwaitStart(c.t.Context()))
 }
 
 func (c *Cluster) logNodesOfFailedTest() {
 	if !c.t.Failed() {
 		return
 	}
-	for id := range c.nodes {
-		c.t.Logf("the log of node %d:\n%s", id, c.Log(id))
+	for i, n := range c.nodes {
+		c.t.Logf("the log of node %d:\n%s", i+1, n.Output())
 	}
 }
 
