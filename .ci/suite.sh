@@ -106,7 +106,7 @@ required_tests() {
 # interop_suite defines a suite that is the package of its name in interop.
 interop_suite() { # how many tests run at a time, paths beside those of the suite itself
   parallel=$1
-  paths="interop/($suite/|fixture/|setup/|java/|goclients/|install|run)|internal/testing/(process|await|everynode|freeport)/|$2"
+  paths="interop/($suite/|fixture/|setup/|java/|goclients/|install|run)|internal/testing/(localgregor|process|await|everynode|freeport)/|$2"
   fetch() { interop/install "$suite"; }
   short() {
     local tests=.
