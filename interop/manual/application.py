@@ -8,7 +8,7 @@ import itertools
 import select
 import sys
 
-from confluent_kafka import Consumer, Producer
+from confluent_kafka import Consumer, KafkaException, Producer
 
 
 def report(*words):
@@ -33,7 +33,10 @@ if len(sys.argv) > 3:
 for i in itertools.count():
     if select.select([sys.stdin], [], [], 0.1)[0]:
         break
-    producer.produce("orders", f"{sys.argv[2]}-{i}", on_delivery=delivered)
+    try:
+        producer.produce("orders", f"{sys.argv[2]}-{i}", on_delivery=delivered)
+    except KafkaException as refusal:  # After a denial, librdkafka refuses further records at once.
+        report("error", refusal.args[0].name())
     producer.flush()
     for message in consumer.consume(100, 0) if consumer is not None else []:
         if message.error():
