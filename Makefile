@@ -93,10 +93,6 @@ failover: ## how long clients wait when a broker goes, as a table (root, Linux);
 soak: ## the long form of every suite, which takes hours and continues after an interruption; SUITES="sim race" for some of them
 	.ci/soak $(SUITES)
 
-.PHONY: bench
-bench: ## kbench's workloads against bin/gregor (see bench/README.md)
-	./bench/run
-
 .PHONY: bench-kafka
 bench-kafka: ## Gregor beside Apache Kafka and BookKeeper, into dist/bench-kafka (see bench/README.md); ARGS="-rows defaults"
 	./bench/kafka/run $(ARGS)

@@ -11,15 +11,15 @@ The sides take turns, and each figure is the median of the rounds. A run fails i
 
 import argparse
 import base64
-import ctypes
+import math
 import os
 import random
-import socket
 import statistics
 import subprocess
 import tempfile
-import time
 from pathlib import Path
+
+import localgregor
 
 # Each workload has a number of lines, the bytes of a value, and whether the lines have keys.
 LINES = [
@@ -65,36 +65,14 @@ def measure(command: list[str], source: Path | str = os.devnull, prints: int = 0
 
 
 class Broker:
-    def __init__(self, program: str, directory: Path) -> None:
-        with socket.create_server(("127.0.0.1", 0)) as free:
-            self.address = "127.0.0.1:%d" % free.getsockname()[1]
-        self.program = program
-        settings = [
-            f"listeners=PLAINTEXT://{self.address}",
-            f"log.dirs={directory}",
-            "gregor.http.listener=none",
-            "log.segment.delete.delay.ms=0",
-            "offsets.topic.num.partitions=1",
-            "share.coordinator.state.topic.num.partitions=1",
-        ]
-        self.process = subprocess.Popen([program, "server", *(f"-o{s}" for s in settings)], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-
-    def await_start(self) -> None:
-        while subprocess.run(self.command("topic", "list"), capture_output=True).returncode != 0:
-            if self.process.poll() is not None:
-                raise SystemExit("the broker has not started")
-            time.sleep(0.1)
+    def __init__(self, node: localgregor.Node) -> None:
+        self.address, self.pid = node.address, node.pid
 
     def command(self, *words: str) -> list[str]:
-        return [self.program, *words, "-b", self.address]
+        return [localgregor.GREGOR, *words, "-b", self.address]
 
     def run(self, *words: str) -> None:
         subprocess.run(self.command(*words), capture_output=True, check=True)
-
-    def cpu_seconds(self) -> float:
-        clock = ctypes.c_int()
-        ctypes.CDLL(None).clock_getcpuclockid(self.process.pid, ctypes.byref(clock))
-        return time.clock_gettime(clock.value)
 
 
 def report(name: str, workload: tuple[int, int, bool], rounds: list[tuple[float, float]], peer: str) -> None:
@@ -129,9 +107,9 @@ def compare_share(broker: Broker, file: Path, workload: tuple[int, int, bool], a
     measure(broker.command("produce", topic), file)
 
     def take(group: str, *flags: str) -> float:
-        before = broker.cpu_seconds()
+        before = localgregor.cpu_seconds(broker.pid)
         own = measure(broker.command("consume", topic, "--share", "--group", f"{topic}-{group}", *flags), prints=file.stat().st_size)
-        return own + broker.cpu_seconds() - before
+        return own + localgregor.cpu_seconds(broker.pid) - before
 
     take("first")  # The first group creates the topics of the coordinators.
     rounds = [(take(f"limited-{turn}", "--number", str(workload[0])), take(f"unlimited-{turn}")) for turn in range(args.rounds)]
@@ -140,26 +118,22 @@ def compare_share(broker: Broker, file: Path, workload: tuple[int, int, bool], a
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("gregor", help="the program to measure")
     parser.add_argument("--only", choices=["lines", "share"])
     parser.add_argument("--size", type=int, action="append", help="run only the workloads with values of so many bytes; may be repeated")
+    parser.add_argument("--scale", type=float, default=1, help="multiplies the numbers of lines")
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--partitions", type=int, default=1)
     args = parser.parse_args()
 
-    with tempfile.TemporaryDirectory() as directory:
+    settings = "log.segment.delete.delay.ms=0", "offsets.topic.num.partitions=1", "share.coordinator.state.topic.num.partitions=1"
+    with tempfile.TemporaryDirectory() as directory, localgregor.running(*settings) as node:
         file = Path(directory, "lines")
-        broker = Broker(args.gregor, Path(directory, "data"))
-        try:
-            broker.await_start()
-            for name, workloads, compare in (("lines", LINES, compare_lines), ("share", JOBS, compare_share)):
-                for workload in workloads if args.only in (None, name) else []:
-                    if not args.size or workload[1] in args.size:
-                        write_lines(file, *workload)
-                        compare(broker, file, workload, args)
-        finally:
-            broker.process.terminate()
-            broker.process.wait()
+        for name, workloads, compare in (("lines", LINES, compare_lines), ("share", JOBS, compare_share)):
+            for count, size, keyed in workloads if args.only in (None, name) else []:
+                if not args.size or size in args.size:
+                    workload = math.ceil(count * args.scale), size, keyed
+                    write_lines(file, *workload)
+                    compare(Broker(node), file, workload, args)
 
 
 main()

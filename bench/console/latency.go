@@ -32,7 +32,7 @@ type pair struct {
 	disturbed     bool
 }
 
-// measureLatency has the producer of kbench's row lat, which never stops. The pages are event streams without a
+// measureLatency has a producer of single records, which never stops. The pages are event streams without a
 // browser, whose work belongs to other machines.
 func measureLatency(ctx context.Context, c *cluster) {
 	defer debug.SetGCPercent(debug.SetGCPercent(10_000)) // or this program would collect for 1 % of the time

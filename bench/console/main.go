@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Console measures the web console in Chromium on three nodes: bench/run console. The default size is
+// Console measures the web console in Chromium on three nodes: bench/console/run. The default size is
 // that of its targets; -topics 500 -groups 100 is a quick run.
 package main
 

@@ -1,14 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Compares the CPU time of features with that of their peers, or of a simpler case. bench/features/run starts it.
 
-A figure is the time of all processes that take part, including the broker, and the median of three rounds. The two sides take turns.
+A figure is the time of all processes that take part, including the broker, and the median of ROUNDS rounds. The two sides take turns.
 Only the web server behind http-sink is not counted. Records are orders in JSON of about 230 bytes with a key, in four partitions.
 The packages for tests get values of 100 bytes instead, and their peers are connected before the measurement where they allow it.
 After each round, and outside of the measurement, the topics that both sides have written are read back.
+RECORDS is the usual size, and a multiple of 1,000.
 """
 
 import contextlib
-import ctypes
 import functools
 import http.client
 import http.server
@@ -18,18 +18,21 @@ import multiprocessing
 import os
 import random
 import resource
-import socket
 import statistics
 import subprocess
 import sys
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from pathlib import Path
 
 from confluent_kafka import Consumer, TopicPartition
 
-GREGOR, FOLDER = os.environ["GREGOR"], Path(sys.argv[1])
-ROUNDS, RECORDS, CALLS, PARTITIONS, BATCH = 3, 10_000, 50, 4, 500
+import localgregor
+
+FOLDER = Path(sys.argv[1])
+ROUNDS, RECORDS = int(os.environ.get("ROUNDS", "3")), int(os.environ.get("RECORDS", "10000"))
+CALLS, PARTITIONS, BATCH = RECORDS // 200, 4, 500
+SERVICES = "registry", "gateway", "connect", "console"
 V2_JSON = "application/vnd.kafka.json.v2+json"
 Work = Callable[[], object]
 names = (f"t{n}" for n in itertools.count())
@@ -39,12 +42,7 @@ checks: list[Work] = []  # They verify the results of the current round.
 def cpu_seconds(pids: list[int]) -> float:
     """Returns the time of this process, of its children that have ended, and of the given running processes."""
     ended = resource.getrusage(resource.RUSAGE_CHILDREN)
-    total = time.process_time() + ended.ru_utime + ended.ru_stime
-    for pid in pids:
-        clock = ctypes.c_int()
-        ctypes.CDLL(None).clock_getcpuclockid(pid, ctypes.byref(clock))
-        total += time.clock_gettime(clock.value)
-    return total
+    return time.process_time() + ended.ru_utime + ended.ru_stime + sum(map(localgregor.cpu_seconds, pids))
 
 
 def compare(name: str, peer: str, usual: int, pids: list[int], prepare: Callable[[int], tuple[Work, Work]]) -> None:
@@ -82,11 +80,6 @@ def prints_lines(command: str, count: int) -> Work:
     return work
 
 
-def free_port() -> int:
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        return listener.getsockname()[1]
-
-
 def request(port: int, method: str, path: str, body: object = None, media_type: str = "application/json") -> bytes:
     with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port)) as connection:
         data = body if body is None or isinstance(body, bytes) else json.dumps(body)
@@ -120,26 +113,16 @@ def orders(count: int) -> list[tuple[str, str]]:
 class Server:
     """A node with all services."""
 
-    def __init__(self) -> None:
-        self.port, self.registry, self.gateway, self.connect, self.http = (free_port() for _ in range(5))
-        settings = [f"{name}.listeners=http://127.0.0.1:{getattr(self, name)}" for name in ("registry", "gateway", "connect")]
-        settings += ["group.initial.rebalance.delay.ms=0", f"num.partitions={PARTITIONS}"]
-        settings += [f"gregor.http.listener=127.0.0.1:{self.http}", "gregor.console.search.bytes.per.second=0"]
-        command = [GREGOR, "server", f"--port={self.port}", "--with=registry,gateway,connect", *(f"--override={s}" for s in settings)]
-        self.process = subprocess.Popen(command, cwd=FOLDER, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-        self.pids = [self.process.pid]
-        self.address = f"127.0.0.1:{self.port}"
+    def __init__(self, node: localgregor.Node) -> None:
+        self.registry, self.gateway, self.connect, self.http = (node.ports[name] for name in SERVICES)
+        self.pids = [node.pid]
+        self.address = node.address
         self.kcat = f"kcat -b {self.address} -X enable.idempotence=true -X partitioner=murmur2_random"
         self.kcat_read = f"kcat -b {self.address} -C -q -X fetch.wait.max.ms=10"
         self.sources: dict[int, str] = {}
 
-    def is_ready(self) -> bool:
-        with contextlib.suppress(OSError, AssertionError):
-            return bool(request(self.connect, "GET", "/connectors") and request(self.registry, "GET", "/subjects"))
-        return False
-
     def gregor(self, arguments: str) -> str:
-        return f"'{GREGOR}' {arguments} --brokers {self.address}"
+        return f"'{localgregor.GREGOR}' {arguments} --brokers {self.address}"
 
     def new_topic(self) -> str:
         topic = next(names)
@@ -374,7 +357,7 @@ def ordered_queue(server: Server) -> None:
         return tuple(prints_lines(server.gregor(f"consume {queue} --share --group {queue} -n {count}"), count) for queue in queues)
 
     for name, options in ("1 MB", ""), ("16 KB", "-X batch.size=16384"):
-        compare(f"ordered queue, {name} batches", "unordered", 3000, server.pids, functools.partial(prepare, options))
+        compare(f"ordered queue, {name} batches", "unordered", RECORDS * 3 // 10, server.pids, functools.partial(prepare, options))
 
 
 def many_partitions(server: Server) -> None:
@@ -422,17 +405,6 @@ def package(language: str, peer: str, command: list[str]) -> None:
             compare(f"{language}: {name}", peer, usual, pids, functools.partial(prepare, name))
 
 
-@contextlib.contextmanager
-def running_server() -> Iterator[Server]:
-    server = Server()
-    try:
-        wait_until(server.is_ready)
-        yield server
-    finally:
-        server.process.kill()
-        server.process.wait()
-
-
 WITH_PEERS = table, copy, consume_json, json_schema, gateway_produce, gateway_consume, http_sink
 WITH_SIMPLER_CASES = long_list, redrive, ordered_queue, many_partitions
 ON_SERVER = {f.__name__.replace("_", "-"): f for f in WITH_PEERS + WITH_SIMPLER_CASES}
@@ -442,7 +414,9 @@ if not set(chosen) <= {*ON_SERVER, *PACKAGES}:
     sys.exit(f"The features are {', '.join([*ON_SERVER, *PACKAGES])}.")
 
 print(f"{'feature':28} {'peer':24} {'   '.join(['records  CPU ms    peer  ratio'] * 2)}")
-with running_server() as running:
+settings = "group.initial.rebalance.delay.ms=0", f"num.partitions={PARTITIONS}", "gregor.console.search.bytes.per.second=0"
+with localgregor.running(*settings, services=SERVICES) as started:
+    running = Server(started)
     for feature in filter(ON_SERVER.get, chosen):
         ON_SERVER[feature](running)
 for feature in filter(PACKAGES.get, chosen):

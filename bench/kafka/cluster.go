@@ -104,7 +104,7 @@ func (s *session) configure(ctx context.Context, c *cluster, of side) error {
 	for i, n := range c.nodes {
 		data := n.data[of.disks[0]]
 		if of.system == floor {
-			n.command = []string{of.binary, "-discard", "-listen", n.addr, "-dir", data}
+			n.command = []string{of.binary, "-listen", n.addr}
 			continue
 		}
 		if of.system == bookKeeper {

@@ -8,16 +8,16 @@ includes consuming. DuckDB's is that of one COPY on one thread. The sides take t
 import argparse
 import contextlib
 import json
-import os
 import pathlib
 import random
 import shutil
-import socket
 import statistics
 import subprocess
 import time
 
 import duckdb
+
+import localgregor
 
 WORDS = "order cart item user page search view click pay ship return stock price list home help".split()
 
@@ -56,11 +56,6 @@ WORKLOADS = {
 }
 
 
-def free_address():
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        return "127.0.0.1:%d" % listener.getsockname()[1]
-
-
 def wait_until(what, condition):
     deadline = time.monotonic() + 600
     while not condition():
@@ -89,7 +84,8 @@ def rows_in(directory):
 
 class Worker:
     def __init__(self, stack, program, broker, directory):
-        self.program, self.address, self.name, self.connectors = program, free_address(), directory.name, 0
+        self.program, self.name, self.connectors = program, directory.name, 0
+        self.address = f"127.0.0.1:{localgregor.free_ports(1)[0]}"
         directory.mkdir()
         properties = directory / "worker.properties"
         properties.write_text(
@@ -101,21 +97,17 @@ class Worker:
     def manage(self, *args):
         return subprocess.check_output([self.program, "connect", *args, "--url", self.address], text=True, stderr=subprocess.STDOUT)
 
-    def cpu(self):
-        fields = pathlib.Path(f"/proc/{self.process.pid}/stat").read_text().rpartition(")")[2].split()
-        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
     def write(self, topic, _, records, field, out):
         self.connectors += 1
         name = f"{self.name}-{self.connectors}"
         layout = ["partitioner.class=FieldPartitioner", f"partition.field.name={field}"] if field else []
 
-        before = self.cpu()
+        before = localgregor.cpu_seconds(self.process.pid)
         self.manage("create", name, "connector.class=directory-sink", f"topics={topic}", f"topics.dir={out}", "format.class=parquet", *layout)
         wait_until("the sink reads all records", lambda: str(records) in self.manage("status", name).split())
         self.manage("stop", name)
         wait_until("the sink stores all records", lambda: rows_in(out) == records)
-        seconds = self.cpu() - before
+        seconds = localgregor.cpu_seconds(self.process.pid) - before
 
         self.manage("delete", name)
         return seconds
@@ -140,7 +132,7 @@ def measure(args, broker, sides, workload):
     with open(lines, "w", encoding="utf-8") as f:
         f.writelines(json.dumps(make(rng, n), separators=(",", ":"), ensure_ascii=False) + "\n" for n in range(records))
     with open(lines, "rb") as f:
-        subprocess.run([args.gregor, "produce", workload], stdin=f, env={**os.environ, "KAFKA_BROKERS": broker}, check=True, capture_output=True)
+        subprocess.run([localgregor.GREGOR, "produce", workload, "-b", broker], stdin=f, check=True, capture_output=True)
 
     seconds, files, out = {name: [] for name in sides}, {}, args.dir / "out"
     for _ in range(args.rounds):
@@ -158,7 +150,6 @@ def measure(args, broker, sides, workload):
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--dir", type=pathlib.Path, required=True, help="an empty directory")
-    parser.add_argument("--gregor", required=True, help="the program")
     parser.add_argument("--baseline", help="another build of the program, which is measured too")
     parser.add_argument("--records", type=int, default=500_000, help="the number of log lines; workloads with larger records have fewer")
     parser.add_argument("--rounds", type=int, default=3)
@@ -166,14 +157,10 @@ def main():
     parser.add_argument("--workloads", nargs="+", choices=WORKLOADS, default=list(WORKLOADS))
     args = parser.parse_args()
 
-    broker = free_address()
     with contextlib.ExitStack() as stack:
-        settings = [
-            f"log.dirs={args.dir}/data", f"listeners=PLAINTEXT://{broker}", "gregor.http.listener=none", "gregor.durable=false",
-            "group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=1",
-        ]
-        stack.enter_context(started(args.dir / "broker.log", args.gregor, "server", *(word for s in settings for word in ("-o", s))))
-        sides = {"Gregor": Worker(stack, args.gregor, broker, args.dir / "gregor"), "DuckDB": DuckDB()}
+        settings = "gregor.durable=false", "group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=1"
+        broker = stack.enter_context(localgregor.running(*settings)).address
+        sides = {"Gregor": Worker(stack, localgregor.GREGOR, broker, args.dir / "gregor"), "DuckDB": DuckDB()}
         if args.baseline:
             sides["baseline"] = Worker(stack, args.baseline, broker, args.dir / "baseline")
 

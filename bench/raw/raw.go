@@ -16,7 +16,7 @@ const produceVersion = 7
 
 var (
 	castagnoli = crc32.MakeTable(crc32.Castagnoli)
-	formatter  = kmsg.NewRequestFormatter(kmsg.FormatterClientID("kbench"))
+	formatter  = kmsg.NewRequestFormatter(kmsg.FormatterClientID("bench"))
 )
 
 // Batch returns a batch of n records that have the same random value. It has no producer id, so a broker accepts it repeatedly.

@@ -1,13 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Compares the CPU time of the Python package's produce, produce_all and records with that of librdkafka against the same broker.
 
-    make build && GREGOR=bin/gregor PYTHONPATH=packages/python/src python3 bench/testbroker/records.py [VALUE_BYTES]
-
-It needs Linux and confluent-kafka. A figure is the time of this process and the broker together, and the median of five rounds.
+bench/testbroker/run starts it. A figure is the time of this process and the broker together, and the median of ROUNDS rounds.
 librdkafka's clients are made and connected before the measurement.
 """
 
-import ctypes
+import os
 import statistics
 import sys
 import time
@@ -16,16 +14,17 @@ from collections.abc import Callable
 from confluent_kafka import Consumer, Producer, TopicPartition
 from gregor_kafka import Gregor
 
-ROUNDS, CALLS, RECORDS = 5, 1000, 20_000
+import localgregor
+
+ROUNDS, RECORDS = int(os.environ.get("ROUNDS", "5")), int(os.environ.get("RECORDS", "20000"))
+CALLS = RECORDS // 20
 VALUE = b"x" * int(sys.argv[1] if len(sys.argv) > 1 else 100)
 
 
 def cpu_seconds(gregor: Gregor, work: Callable[[], object]) -> float:
-    broker = ctypes.c_int()
-    ctypes.CDLL(None).clock_getcpuclockid(gregor.pid, ctypes.byref(broker))
-    before = time.process_time() + time.clock_gettime(broker.value)
+    before = time.process_time() + localgregor.cpu_seconds(gregor.pid)
     work()
-    return time.process_time() + time.clock_gettime(broker.value) - before
+    return time.process_time() + localgregor.cpu_seconds(gregor.pid) - before
 
 
 def one_round(gregor: Gregor) -> dict[str, tuple[float, float]]:

@@ -19,15 +19,17 @@ import (
 )
 
 // BenchmarkTakeover times a node's start on the directory of a Kafka that has stopped cleanly, until the node serves
-// clients. The case with 10 GB runs only if TAKEOVER_LARGE is set.
+// clients. With TAKEOVER_LARGE set, the directories have 1 and 10 GB. Otherwise they have a fiftieth of that.
 func BenchmarkTakeover(b *testing.B) {
-	for _, c := range []struct{ gigabytes, partitions int }{{1, 20}, {10, 20}, {1, 1000}} {
-		b.Run(fmt.Sprintf("GB=%d/partitions=%d", c.gigabytes, c.partitions), func(b *testing.B) {
-			if c.gigabytes > 1 && os.Getenv("TAKEOVER_LARGE") == "" {
-				b.Skip("it needs 10 GB of disk space")
-			}
+	size := 20
+	if os.Getenv("TAKEOVER_LARGE") != "" {
+		size = 1000
+	}
+
+	for _, c := range []struct{ megabytes, partitions int }{{size, 20}, {10 * size, 20}, {size, 1000}} {
+		b.Run(fmt.Sprintf("MB=%d/partitions=%d", c.megabytes, c.partitions), func(b *testing.B) {
 			dir := b.TempDir()
-			writeStoppedKafka(b, dir, c.gigabytes*1e9/c.partitions, c.partitions)
+			writeStoppedKafka(b, dir, c.megabytes*1e6/c.partitions, c.partitions)
 			settings := assert.Must(config.Load(config.Options{SingleNode: true, Overrides: []string{
 				"listeners=PLAINTEXT://127.0.0.1:0", "log.dirs=" + dir, "gregor.http.listener=none", agreesToTakeover}}))
 

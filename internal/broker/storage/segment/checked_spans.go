@@ -14,7 +14,7 @@ import (
 // That bytes are in the page cache does not prove that they were checked, because read-ahead loads pages again.
 // From the page cache the check costs 0.2 CPU-seconds for each GB in batches of 16 KiB, and 0.5 in batches of
 // 200 bytes (go test ./internal/broker/storage -run '^$' -bench ReadOld, medians of three runs on two cores of
-// an AMD EPYC). Serving a GB without a check takes 0.3 (kbench's rawfetch).
+// an AMD EPYC). Serving a GB without a check takes 0.3. bench/kafka/run -rows from-start measures that path.
 const checkGeneration = 2 * time.Second
 
 // CheckLifetime is the longest time for which bytes count as checked.
