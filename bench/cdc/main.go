@@ -21,7 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/bench/internal/servers"
+	"gregor/internal/testing/localgregor"
 	"gregor/internal/testing/localpostgres"
 )
 
@@ -64,12 +64,11 @@ func run(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, b.postgres.Stop()) }()
-	node := servers.Node{Program: *gregor, Addr: *broker, Dir: "gregor-data", Settings: []string{"gregor.durable=false"}}
-	server, err := node.Start(ctx)
-	if err != nil {
+	node := localgregor.Node{Program: *gregor, Addr: *broker, DataDir: "gregor-data", Settings: []string{"gregor.durable=false"}}
+	if err := node.Start(ctx); err != nil {
 		return err
 	}
-	defer server.Kill()
+	defer node.Kill()
 	client, err := kgo.NewClient(kgo.SeedBrokers(*broker))
 	if err != nil {
 		return err

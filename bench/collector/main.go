@@ -24,11 +24,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/bench/internal/servers"
 	"gregor/bench/internal/stats"
 	"gregor/bench/proc"
 	"gregor/internal/testing/await"
 	"gregor/internal/testing/freeport"
+	"gregor/internal/testing/localgregor"
 	"gregor/internal/testing/process"
 )
 
@@ -73,7 +73,7 @@ func serveBare(addr, broker string) error {
 
 type target struct {
 	name, addr string
-	cmd        *exec.Cmd
+	pid        int
 }
 
 func compare() error {
@@ -82,37 +82,44 @@ func compare() error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	broker := unusedAddr()
-	inside := unusedAddr()
-	standalone := unusedAddr()
-	bare := unusedAddr()
-	gregor := func(addr string, args ...string) *exec.Cmd {
-		for _, s := range []string{
-			"listener=" + addr, "topics=view:views", "origins=https://shop.example",
-			"requests.per.second=10000000", "requests.burst=10000000",
-		} {
-			args = append(args, "-o", "gregor.events."+s)
-		}
-		return exec.Command(*program, args...)
+
+	inside := target{name: "gregor server", addr: unusedAddr()}
+	node := localgregor.Node{Program: *program, Addr: unusedAddr(), DataDir: dir, Settings: collectorSettings(inside.addr)}
+	if err := node.Start(context.Background()); err != nil {
+		return err
 	}
-	node := servers.Node{Program: *program, Addr: broker, Dir: dir}
-	targets := []target{
-		{"bare handler", bare, exec.Command(os.Args[0], "bare", bare, broker)},
-		{"gregor gateway", standalone, gregor(standalone, "gateway", "-b", broker, "-o", "listeners=none")},
-		{"gregor server", inside, gregor(inside, node.CommandLine()[1:]...)},
+	defer node.Kill()
+	inside.pid = node.Pid()
+
+	targets := []target{{name: "bare handler", addr: unusedAddr()}, {name: "gregor gateway", addr: unusedAddr()}, inside}
+	bare := exec.Command(os.Args[0], "bare", targets[0].addr, node.Addr)
+	gateway := exec.Command(*program, "gateway", "-b", node.Addr, "-o", "listeners=none")
+	for _, setting := range collectorSettings(targets[1].addr) {
+		gateway.Args = append(gateway.Args, "-o", setting)
 	}
-	for _, t := range slices.Backward(targets) {
-		running, err := process.Start(t.cmd)
+	for i, cmd := range []*exec.Cmd{bare, gateway} {
+		running, err := process.Start(cmd)
 		if err != nil {
 			return err
 		}
 		defer running.Kill()
+		targets[i].pid = running.Pid()
+	}
+
+	for _, t := range slices.Backward(targets) {
 		if err := t.awaitReady(); err != nil {
 			return err
 		}
 	}
 	fmt.Println("events  server          requests/s  of bare  CPU µs/request, with the broker")
 	return errors.Join(measure(targets, 1), measure(targets, 20))
+}
+
+func collectorSettings(addr string) []string {
+	return []string{
+		"gregor.events.listener=" + addr, "gregor.events.topics=view:views", "gregor.events.origins=https://shop.example",
+		"gregor.events.requests.per.second=10000000", "gregor.events.requests.burst=10000000",
+	}
 }
 
 func unusedAddr() string {
@@ -133,7 +140,7 @@ func (t target) awaitReady() error {
 func measure(targets []target, events int) error {
 	cpu := func() (seconds float64) {
 		for _, t := range targets {
-			s, _ := proc.CPU(t.cmd.Process.Pid)
+			s, _ := proc.CPU(t.pid)
 			seconds += s
 		}
 		return seconds

@@ -10,7 +10,6 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -22,9 +21,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/bench/internal/servers"
 	"gregor/internal/testing/freeport"
-	"gregor/internal/testing/process"
+	"gregor/internal/testing/localgregor"
 )
 
 const tolerance = 3 * time.Second
@@ -32,7 +30,7 @@ const tolerance = 3 * time.Second
 type cluster struct {
 	dir       string
 	addresses []string // three each of brokers, controllers and HTTP
-	nodes     [3]*process.Process
+	nodes     localgregor.Cluster
 	client    *kgo.Client
 	browsers  sync.WaitGroup
 	profiling sync.WaitGroup
@@ -56,9 +54,8 @@ func (c *cluster) start(ctx context.Context) {
 	if missing != nil {
 		c.addresses = freeAddresses(9)
 	}
-	for i := range c.nodes {
-		c.launch(i)
-	}
+	c.prepareNodes()
+	check(c.nodes.Start(ctx))
 	c.client = must(kgo.NewClient(kgo.SeedBrokers(c.addresses[:3]...),
 		kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.NoCompression()),
 		kgo.ProducerBatchMaxBytes(64<<10), kgo.UnknownTopicRetries(-1), kgo.MetadataMinAge(100*time.Millisecond)))
@@ -75,41 +72,24 @@ func (c *cluster) start(ctx context.Context) {
 	check(c.client.ProduceSync(ctx, records...).FirstErr())
 }
 
-func (c *cluster) command(i int, moreDirs ...string) []string {
-	a := c.addresses
-	dirs := append([]string{filepath.Join(c.dir, fmt.Sprint(i))}, moreDirs...)
-	settings := []string{
-		fmt.Sprint("node.id=", i+1), "process.roles=broker,controller", "controller.listener.names=CONTROLLER",
-		"listeners=PLAINTEXT://" + a[i] + ",CONTROLLER://" + a[3+i], fmt.Sprintf("controller.quorum.voters=1@%s,2@%s,3@%s", a[3], a[4], a[5]),
-		"gregor.http.listener=" + a[6+i], "gregor.http.pprof.enable=true",
-		fmt.Sprint("gregor.console.tolerance.ms=", tolerance.Milliseconds()),
-		"transaction.state.log.num.partitions=3",
-	}
-	return servers.Node{Program: *program, Addr: a[i], Dir: strings.Join(dirs, ","), Settings: settings}.CommandLine()
-}
-
-func (c *cluster) launch(i int) { c.run(i, c.command(i)) }
-
-func (c *cluster) run(i int, command []string) {
-	log := must(os.Create(filepath.Join(c.dir, fmt.Sprint(i, ".log"))))
-	defer log.Close()
-	node := exec.Command(command[0], command[1:]...)
-	node.Stderr = log
-	c.nodes[i] = must(process.Start(node))
-}
-
-func (c *cluster) stop(i int, how os.Signal) {
-	if n := c.nodes[i]; n != nil {
-		check(n.Signal(how))
-		_ = n.Wait() // The signal may be the cause of an error.
+func (c *cluster) prepareNodes() {
+	quorum := localgregor.Quorum{1: c.addresses[3], 2: c.addresses[4], 3: c.addresses[5]}
+	for i, addr := range c.addresses[:3] {
+		data := filepath.Join(c.dir, fmt.Sprint(i))
+		settings := append(quorum.Settings(i+1, addr),
+			"gregor.http.listener="+c.addresses[6+i], "gregor.http.pprof.enable=true",
+			fmt.Sprint("gregor.console.tolerance.ms=", tolerance.Milliseconds()), "transaction.state.log.num.partitions=3")
+		c.nodes = append(c.nodes, &localgregor.Node{Program: *program, Addr: addr, DataDir: data, LogFile: data + ".log", Settings: settings})
 	}
 }
+
+func (c *cluster) launch(i int) { check(c.nodes[i].Launch()) }
+
+func (c *cluster) stop(i int) { check(c.nodes[i].Stop(patience)) }
 
 func (c *cluster) close() {
 	c.profiling.Wait()
-	for i := range c.nodes {
-		c.stop(i, os.Kill)
-	}
+	c.nodes.Kill()
 }
 
 func (c *cluster) awaitBrokers(ctx context.Context, count int) {

@@ -19,7 +19,7 @@ import (
 func measureRestart(ctx context.Context, c *cluster) {
 	tab := c.openPage(ctx)
 	inPage(tab, "opening()")
-	c.stop(0, syscall.SIGTERM)
+	c.stop(0)
 	report("marked as not live, after its node has stopped", "nothing old is live", "%.1f s", inPage(tab, `shows("Not live", true)`)/1000)
 	c.launch(0)
 	await(ctx, 20*time.Millisecond, func() bool {
@@ -30,7 +30,7 @@ func measureRestart(ctx context.Context, c *cluster) {
 	report("live again after its restarted node answers", "2 s", "%.1f s", inPage(tab, `shows("Not live", false)`)/1000)
 	for i := 1; i < len(c.nodes); i++ {
 		c.awaitReplicas(ctx)
-		c.stop(i, syscall.SIGTERM)
+		c.stop(i)
 		stopped := fmt.Sprintf("Broker %d is stopped", i+1)
 		inPage(tab, fmt.Sprintf("shows(%q, true)", stopped))
 		c.launch(i)
@@ -67,7 +67,7 @@ func measureCauses(ctx context.Context, c *cluster) {
 	check(os.Remove(filepath.Join(disk, "ballast")))
 	inPage(tab, `showsCause("is full", false)`)
 	measure("a killed broker is a cause, after the cluster drops it", "Broker 3", func() {
-		c.stop(2, syscall.SIGKILL)
+		c.nodes[2].Kill()
 		c.awaitBrokers(ctx, len(c.nodes)-1)
 	})
 	c.launch(2)
@@ -81,9 +81,13 @@ const smallDiskBytes = 256 << 20
 func (c *cluster) addSmallDisk(ctx context.Context, node int) string {
 	disk := filepath.Join(c.dir, "small")
 	check(os.MkdirAll(disk, 0o700))
-	c.stop(node, syscall.SIGTERM)
-	mounted := []string{"unshare", "--map-root-user", "--mount", "sh", "-c", fmt.Sprintf(`mount -t tmpfs -o size=%d none "$0" && exec "$@"`, smallDiskBytes), disk}
-	c.run(node, append(mounted, c.command(node, disk)...))
+	c.stop(node)
+	n := c.nodes[node]
+	mount := fmt.Sprintf(`mount -t tmpfs -o size=%d none "$0" && exec "$@"`, smallDiskBytes)
+	n.Prefix = []string{"unshare", "--map-root-user", "--mount", "sh", "-c", mount, disk}
+	check(n.Launch("log.dirs=" + n.DataDir + "," + disk))
+	n.Prefix = nil
+
 	c.awaitReplicas(ctx)
-	return fmt.Sprintf("/proc/%d/root%s", c.nodes[node].Pid(), disk)
+	return fmt.Sprintf("/proc/%d/root%s", n.Pid(), disk)
 }

@@ -40,6 +40,8 @@ var rows = map[string]func(context.Context, *cluster){
 	"cost": measureCost, "search": measureSearch, "latency": measureLatency, "restart": measureRestart, "causes": measureCauses,
 }
 
+const patience = 3 * time.Minute
+
 // must panics, so that the nodes are stopped.
 func must[T any](v T, err error) T {
 	check(err)
@@ -57,7 +59,7 @@ func await(ctx context.Context, pause time.Duration, holds func() bool) {
 	began := time.Now()
 	for ; !holds(); time.Sleep(pause) {
 		check(ctx.Err())
-		if time.Since(began) > 3*time.Minute {
+		if time.Since(began) > patience {
 			panic("timed out")
 		}
 	}

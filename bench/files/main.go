@@ -21,8 +21,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/bench/internal/servers"
 	"gregor/bench/proc"
+	"gregor/internal/testing/localgregor"
 	"gregor/internal/testing/process"
 )
 
@@ -50,12 +50,11 @@ func main() {
 }
 
 func compare(ctx context.Context) error {
-	node := servers.Node{Program: *gregor, Addr: *broker, Dir: "gregor-data", Settings: []string{fmt.Sprint("gregor.durable=", *durable)}}
-	running, err := node.Start(ctx)
-	if err != nil {
+	node := localgregor.Node{Program: *gregor, Addr: *broker, DataDir: "gregor-data", Settings: []string{fmt.Sprint("gregor.durable=", *durable)}}
+	if err := node.Start(ctx); err != nil {
 		return err
 	}
-	defer running.Kill()
+	defer node.Kill()
 	client, err := kgo.NewClient(kgo.SeedBrokers(*broker))
 	if err != nil {
 		return err

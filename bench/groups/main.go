@@ -1,18 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // groups measures work queues (share groups, RabbitMQ's quorum queues, ActiveMQ's queues) and the cost of many
-// consumer groups, on servers that bench/run has started.
+// consumer groups. It starts Gregor, and the script run starts the other servers.
 package main
 
 import (
+	"context"
 	"flag"
 	"fmt"
 	"log"
+	"path/filepath"
 	"slices"
 	"time"
 
 	"gregor/bench/internal/stats"
 	"gregor/bench/proc"
+	"gregor/internal/testing/freeport"
+	"gregor/internal/testing/localgregor"
 )
 
 // server is a running broker.
@@ -33,17 +37,18 @@ type passer interface {
 }
 
 var (
+	program = flag.String("gregor", "", "the program")
+	dir     = flag.String("dir", "", "a temporary directory")
 	rounds  = flag.Int("rounds", 3, "rounds, after one that is not counted")
 	length  = flag.Duration("time", 5*time.Second, "how long a round produces")
 	warm    = flag.Duration("warm", 20*time.Second, "how long a JVM is loaded before its first round")
 	size    = flag.Int("size", 1024, "bytes of a message, at least 8")
-	groups  = flag.Int("groups", 1000, "consumer groups of 10 members at the first server")
+	groups  = flag.Int("groups", 1000, "consumer groups of 10 members at Gregor")
 	ordered = flag.Bool("ordered", false, "measure jobs that must keep the order of each key, instead of all else")
 )
 
 func main() {
 	servers := []*server{
-		{name: "gregor", startLoad: loadOn(openShareGroup)},
 		{name: "kafka", jvm: true, startLoad: loadOn(openShareGroup)},
 		{name: "rabbitmq", startLoad: loadOn(openQuorumQueue)},
 		{name: "activemq", jvm: true, startLoad: startJMSLoad},
@@ -55,9 +60,13 @@ func main() {
 	}
 	flag.Parse()
 	servers = slices.DeleteFunc(servers, func(s *server) bool { return s.addr == "" })
-	if len(servers) == 0 || *rounds < 1 || *size < 8 {
-		log.Fatal("a server, one round and 8 bytes are needed; see -help")
+	if *program == "" || *rounds < 1 || *size < 8 {
+		log.Fatal("-gregor, one round and 8 bytes are needed; see -help")
 	}
+
+	node := localgregor.Node{Program: *program, Addr: must(freeport.Addr()), DataDir: filepath.Join(*dir, "gregor"), Spawn: proc.StartTied}
+	check(node.Start(context.Background())) // The node ends with this program, because the clients keep running until then.
+	servers = slices.Insert(servers, 0, &server{name: "gregor", addr: node.Addr, pid: node.Pid(), startLoad: loadOn(openShareGroup)})
 
 	if *ordered {
 		compareOrdered(servers)

@@ -6,6 +6,7 @@
 package main
 
 import (
+	"context"
 	"flag"
 	"fmt"
 	"log"
@@ -20,11 +21,13 @@ import (
 	"gregor/bench/proc"
 	"gregor/internal/testing/await"
 	"gregor/internal/testing/freeport"
+	"gregor/internal/testing/localgregor"
 	"gregor/internal/testing/process"
 )
 
 var (
-	dir     = flag.String("dir", "", "directory with the program gregor, and the plug-ins iceberg and avro installed in java")
+	gregor  = flag.String("gregor", "", "the program")
+	dir     = flag.String("dir", "", "directory with the plug-ins iceberg and avro installed in java")
 	records = flag.Int("records", 50_000, "records of the small topic; the large one has ten times as many")
 	rounds  = flag.Int("rounds", 3, "rounds for each side and topic, after one that warms the worker up")
 	heap    = flag.String("heap", "512m", "the Java worker's largest heap")
@@ -61,10 +64,13 @@ func main() {
 	*dir = must(filepath.Abs(*dir))
 	registry := must(freeport.Addr())
 	c := cluster{broker: must(freeport.Addr()), registry: "http://" + registry}
-	defer start("broker", path("gregor"), "server", "--with", "registry", "-o", "log.dirs="+must(os.MkdirTemp(*dir, "data")),
-		"-o", "listeners=PLAINTEXT://"+c.broker, "-o", "registry.listeners="+c.registry, "-o", "gregor.http.listener=none",
-		"-o", "group.initial.rebalance.delay.ms=0", "-o", "gregor.durable=false").Kill()
-	check(await.Listener(await.Limit, registry))
+	node := localgregor.Node{
+		Program: *gregor, Addr: c.broker, DataDir: must(os.MkdirTemp(*dir, "data")), Flags: []string{"--with", "registry"},
+		Settings: []string{"registry.listeners=" + c.registry, "group.initial.rebalance.delay.ms=0", "gregor.durable=false"},
+		LogFile:  path("broker.log"), Spawn: proc.StartTied,
+	}
+	check(node.Start(context.Background()))
+	defer node.Kill()
 
 	topics := []topic{{"small", *records}, {"large", 10 * *records}}
 	for _, t := range topics {

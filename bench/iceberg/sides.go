@@ -51,7 +51,7 @@ func (c cluster) gregorSide(mode string) *side {
 			"commit.interval.ms=" + commitMillis,
 		}
 	}}
-	s.Process = start(s.id, path("gregor"), "connect", "--standalone", c.workerFile(s, "value.converter=AvroConverter"))
+	s.Process = start(s.id, *gregor, "connect", "--standalone", c.workerFile(s, "value.converter=AvroConverter"))
 	return s
 }
 
@@ -74,7 +74,7 @@ func (c cluster) javaSide() *side {
 func (s *side) manage(args ...string) {
 	args = slices.Concat([]string{"connect"}, args, []string{"--url", s.address})
 	check(await.Success(await.Limit, func() error {
-		output, err := exec.Command(path("gregor"), args...).CombinedOutput()
+		output, err := exec.Command(*gregor, args...).CombinedOutput()
 		if err != nil {
 			return fmt.Errorf("%w: %s", err, output)
 		}

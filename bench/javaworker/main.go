@@ -26,11 +26,13 @@ import (
 	"gregor/internal/service/connect/jvm"
 	"gregor/internal/testing/await"
 	"gregor/internal/testing/freeport"
+	"gregor/internal/testing/localgregor"
 	"gregor/internal/testing/process"
 )
 
 var (
-	dir      = flag.String("dir", "", "directory with the program gregor, and the plug-in installed in java")
+	gregor   = flag.String("gregor", "", "the program")
+	dir      = flag.String("dir", "", "directory with the plug-in installed in java")
 	rounds   = flag.Int("rounds", 7, "rounds for each worker, after a longer one that warms it up")
 	length   = flag.Duration("length", 2*time.Second, "length of a round")
 	baseline = flag.String("baseline", "", "another gregor: compare start time and memory without a plug-in instead")
@@ -58,16 +60,17 @@ func must[T any](value T, err error) T {
 
 func path(name string) string { return filepath.Join(*dir, name) }
 
-func start(program string, args ...string) *process.Process {
-	cmd := exec.Command(program, args...)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	return must(process.StartWithLog(cmd, path("log")))
-}
-
-func startServer(program, broker, worker, plugins string) *process.Process {
-	return start(program, "server", "--with", "connect", "-o", "log.dirs="+must(os.MkdirTemp(*dir, "data")),
-		"-o", "listeners=PLAINTEXT://"+broker, "-o", "connect.listeners=http://"+worker, "-o", "gregor.http.listener=none",
-		"-o", "gregor.connect.java.dir="+plugins, "-o", "gregor.connect.spool.dir="+*dir, "-o", "group.initial.rebalance.delay.ms=0")
+func startServer(program, broker, worker, plugins string) *localgregor.Node {
+	node := &localgregor.Node{
+		Program: program, Addr: broker, DataDir: must(os.MkdirTemp(*dir, "data")), Flags: []string{"--with", "connect"},
+		Settings: []string{
+			"connect.listeners=http://" + worker, "gregor.connect.java.dir=" + plugins, "gregor.connect.spool.dir=" + *dir,
+			"group.initial.rebalance.delay.ms=0",
+		},
+		LogFile: path("server.log"), Spawn: proc.StartTied,
+	}
+	check(node.Start(context.Background()))
+	return node
 }
 
 // startByHand gives the worker the heap, the converters and the interval of commits that the supervised one has.
@@ -92,13 +95,16 @@ func startByHand(broker, worker string) *process.Process {
 	check(os.WriteFile(path("hand.properties"), file, 0o600))
 
 	java := must(jvm.Find(context.Background(), ""))
-	return start(java.Path, "-Xmx512m", "-cp", path("java/worker/*"), "org.apache.kafka.connect.cli.ConnectDistributed", path("hand.properties"))
+	cmd := exec.Command(java.Path, "-Xmx512m", "-cp", path("java/worker/*"),
+		"org.apache.kafka.connect.cli.ConnectDistributed", path("hand.properties"))
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	return must(process.StartWithLog(cmd, path("hand.log")))
 }
 
 func compareThroughput() {
 	broker := must(freeport.Addr())
 	workers := []string{must(freeport.Addr()), must(freeport.Addr())}
-	defer startServer(path("gregor"), broker, workers[0], path("java")).Kill()
+	defer startServer(*gregor, broker, workers[0], path("java")).Kill()
 	defer startByHand(broker, workers[1]).Kill()
 	admin := must(kadm.NewOptClient(kgo.SeedBrokers(broker)))
 	defer admin.Close()
@@ -152,7 +158,7 @@ func measureRound(admin *kadm.Client, worker, name string, length time.Duration)
 
 func manage(worker string, args ...string) {
 	check(await.Success(await.Limit, func() error {
-		output, err := exec.Command(path("gregor"), slices.Concat([]string{"connect"}, args, []string{"--url", worker})...).CombinedOutput()
+		output, err := exec.Command(*gregor, slices.Concat([]string{"connect"}, args, []string{"--url", worker})...).CombinedOutput()
 		if err != nil {
 			return fmt.Errorf("%w: %s", err, output)
 		}
@@ -164,7 +170,7 @@ func manage(worker string, args ...string) {
 func compareStarts() {
 	var cpu, memory [2][]float64
 	for range *rounds {
-		for side, program := range []string{path("gregor"), *baseline} {
+		for side, program := range []string{*gregor, *baseline} {
 			worker := must(freeport.Addr())
 			server := startServer(program, must(freeport.Addr()), worker, path("none"))
 			check(await.Listener(time.Minute, worker))

@@ -5,7 +5,6 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,6 +15,7 @@ import (
 	"gregor/bench/kafka/delay"
 	"gregor/bench/proc"
 	"gregor/internal/testing/freeport"
+	"gregor/internal/testing/localgregor"
 	"gregor/internal/testing/process"
 )
 
@@ -36,9 +36,8 @@ type node struct {
 	http           string
 	data           map[string]string // It has a log directory for each disk.
 	journal        string            // It is empty unless the journal has a volume of its own.
-	log            string
 	command        []string
-	process        *process.Process
+	server         localgregor.Node // It runs the command, whichever system that starts.
 }
 
 // serverFlags are those of kafka-server-start.sh. The last one keeps compiler threads alive, so that their time can be read.
@@ -72,7 +71,7 @@ func (s *session) newCluster(ctx context.Context, of side, parent string) (*clus
 func (s *session) addNodes(c *cluster, of side) error {
 	for i := range s.nodes {
 		local := filepath.Join(c.dir, strconv.Itoa(i+1))
-		n := &node{data: map[string]string{}, log: local + ".log"}
+		n := &node{data: map[string]string{}, server: localgregor.Node{LogFile: local + ".log", Spawn: proc.StartTied}}
 		c.nodes = append(c.nodes, n)
 		for _, disk := range of.disks {
 			n.data[disk] = local
@@ -92,6 +91,7 @@ func (s *session) addNodes(c *cluster, of side) error {
 		if err := c.listen(n, of, s.plan); err != nil {
 			return err
 		}
+		n.server.Addr = n.addr
 	}
 	return nil
 }
@@ -135,9 +135,9 @@ func (s *session) configure(ctx context.Context, c *cluster, of side) error {
 }
 
 func (c *cluster) properties(index int, of side, pprof bool) []string {
-	var voters []string
+	quorum := localgregor.Quorum{}
 	for i, n := range c.nodes {
-		voters = append(voters, fmt.Sprintf("%d@%s", i+1, n.quorum))
+		quorum[i+1] = n.quorum
 	}
 	n := c.nodes[index]
 	replicas, inSync := strconv.Itoa(len(c.nodes)), strconv.Itoa(min(len(c.nodes), 2))
@@ -157,16 +157,12 @@ func (c *cluster) properties(index int, of side, pprof bool) []string {
 	}
 
 	properties := []string{
-		"process.roles=broker,controller",
-		"node.id=" + strconv.Itoa(index+1),
-		"controller.quorum.voters=" + strings.Join(voters, ","),
 		"listeners=" + strings.Join(listeners, ","),
 		"advertised.listeners=" + strings.Join(advertised, ","),
 		"listener.security.protocol.map=" + strings.Join(protocols, ","),
 		"inter.broker.listener.name=" + betweenBrokers,
 		"ssl.keystore.type=PEM",
 		"ssl.keystore.location=" + c.keyStore(),
-		"controller.listener.names=CONTROLLER",
 		"log.dirs=" + strings.Join(dirs, ","),
 		"min.insync.replicas=" + inSync,
 		"offsets.topic.replication.factor=" + replicas,
@@ -177,6 +173,7 @@ func (c *cluster) properties(index int, of side, pprof bool) []string {
 		"auto.create.topics.enable=false",
 		"log.segment.delete.delay.ms=100",
 	}
+	properties = append(properties, quorum.Membership(index+1)...)
 	if of.system == kafka {
 		properties = append(properties, "log.initial.task.delay.ms=100") // Kafka otherwise deletes no files in its first 30 seconds.
 	} else {
@@ -205,10 +202,7 @@ func (c *cluster) start(ctx context.Context) error {
 	return nil
 }
 
-func (n *node) start() (err error) {
-	n.process, err = process.StartWithLog(command(n.command[0], n.command[1:]...), n.log)
-	return err
-}
+func (n *node) start() error { return n.server.LaunchCommand(n.command...) }
 
 // shutDown stops a node as an operator does. The CPU time of the shutdown itself is not kept.
 func (c *cluster) shutDown(n *node) error {
@@ -217,10 +211,9 @@ func (c *cluster) shutDown(n *node) error {
 	}
 
 	// A JVM ends with the status of the signal.
-	if err := n.process.Stop(time.Minute); errors.Is(err, process.ErrDoesNotStop) {
+	if err := n.server.Stop(time.Minute); errors.Is(err, process.ErrDoesNotStop) {
 		return err
 	}
-	n.process = nil
 	return nil
 }
 
@@ -229,28 +222,23 @@ func (c *cluster) kill(n *node) error {
 	if err := c.keepClocks(n); err != nil {
 		return err
 	}
-	n.process.Kill()
-	n.process = nil
+	n.server.Kill()
 	return nil
 }
 
 // keepClocks saves the CPU time of a node that is about to end.
 func (c *cluster) keepClocks(n *node) error {
-	used, err := proc.Clock(n.process.Pid())
+	used, err := proc.Clock(n.server.Pid())
 	if err != nil {
 		return err
 	}
 	c.ended.servers += used
-	c.ended.compiler += proc.ThreadClock(n.process.Pid(), proc.CompilerThreads)
+	c.ended.compiler += proc.ThreadClock(n.server.Pid(), proc.CompilerThreads)
 	return nil
 }
 
 func (n *node) bookieReady() error {
-	text, err := os.ReadFile(n.log)
-	if err != nil {
-		return err
-	}
-	if !strings.Contains(string(text), "bookie is ready") {
+	if !strings.Contains(n.server.Output(), "bookie is ready") {
 		return errors.New("the bookie is not ready")
 	}
 	return nil
@@ -293,22 +281,22 @@ func (c *cluster) untilWithin(ctx context.Context, limit, pause time.Duration, a
 	}
 }
 
-func (c *cluster) alive() error {
-	for i, n := range c.nodes {
-		if n.process != nil && n.process.Ended() {
-			text, _ := os.ReadFile(n.log) // The message is useful without the log, too.
-			return fmt.Errorf("node %d has ended with status %d\n%s", i+1, n.process.Status(), text[max(0, len(text)-4000):])
-		}
+func (c *cluster) servers() localgregor.Cluster {
+	var servers localgregor.Cluster
+	for _, n := range c.nodes {
+		servers = append(servers, &n.server)
 	}
-	return nil
+	return servers
 }
+
+func (c *cluster) alive() error { return c.servers().CheckAlive() }
 
 // pids returns the ids of the running nodes.
 func (c *cluster) pids() []int {
 	var pids []int
 	for _, n := range c.nodes {
-		if n.process != nil && !n.process.Ended() {
-			pids = append(pids, n.process.Pid())
+		if n.server.Process != nil && !n.server.Ended() {
+			pids = append(pids, n.server.Pid())
 		}
 	}
 	return pids
@@ -318,11 +306,7 @@ func (c *cluster) bootstrap() string { return c.nodes[0].addr }
 
 // stop kills the nodes and removes their data.
 func (c *cluster) stop() {
-	for _, n := range c.nodes {
-		if n.process != nil {
-			n.process.Kill()
-		}
-	}
+	c.servers().Kill()
 	for _, p := range c.proxies {
 		p.Close()
 	}

@@ -366,7 +366,7 @@ func startAfterKill(ctx context.Context, t *trial, d time.Duration) (outcome, er
 		return outcome{}, err
 	}
 	elapsed := time.Since(start)
-	read, err := proc.BytesRead(n.process.Pid())
+	read, err := proc.BytesRead(n.server.Pid())
 	return outcome{
 		Load:     report.Load{Records: records, RecordSize: encodedRecordSize, Seconds: elapsed.Seconds()},
 		appended: records + 1, timesAPart: true,

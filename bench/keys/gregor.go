@@ -15,9 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/bench/internal/servers"
 	"gregor/bench/raw"
 	"gregor/internal/testing/await"
+	"gregor/internal/testing/localgregor"
 	"gregor/keys"
 )
 
@@ -30,18 +30,18 @@ type node struct {
 	conn      *raw.Conn
 }
 
-func (t *trial) startGregor(config servers.Node) *node {
+func (t *trial) startGregor(config localgregor.Node) *node {
 	n := &node{t: t, addr: t.freeAddr(), dir: t.newDir()}
-	config.Addr, config.Dir = n.addr, n.dir
+	config.Addr, config.DataDir = n.addr, n.dir
 	if t.profiles != "" {
 		n.pprof = t.freeAddr()
 		config.Settings = append(config.Settings, "gregor.http.listener="+n.pprof, "gregor.http.pprof.enable=true")
 	}
-	running, err := config.Start(t.ctx)
-	t.must(err)
-	t.atEnd(running.Kill)
-	n.pids = []int{running.Pid()}
+	t.must(config.Start(t.ctx))
+	t.atEnd(config.Kill)
+	n.pids = []int{config.Pid()}
 
+	var err error
 	n.client, err = kgo.NewClient(kgo.SeedBrokers(n.addr), kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.NoCompression()),
 		kgo.MetadataMinAge(100*time.Millisecond))
 	t.must(err)

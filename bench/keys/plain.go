@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/bench/internal/servers"
 	"gregor/bench/raw"
+	"gregor/internal/testing/localgregor"
 )
 
 // plain compares topics without an index in this program and in an earlier one. A second node of the earlier program shows the noise.
@@ -17,7 +17,7 @@ import (
 func plain(t *trial) {
 	var nodes []*node
 	for _, program := range []string{t.before, t.gregor, t.before} {
-		n := t.startGregor(servers.Node{Program: program, Settings: []string{"gregor.durable=false"}})
+		n := t.startGregor(localgregor.Node{Program: program, Settings: []string{"gregor.durable=false"}})
 		n.create("plain", nil)
 		nodes = append(nodes, n)
 	}

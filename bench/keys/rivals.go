@@ -6,15 +6,15 @@ import (
 	"fmt"
 	"syscall"
 
-	"gregor/bench/internal/servers"
 	"gregor/bench/proc"
+	"gregor/internal/testing/localgregor"
 )
 
 // rivals gives Gregor, PostgreSQL and NATS JetStream the same events, and compares their reads and appends.
 func rivals(t *trial) {
 	order := scatter(t.events)
 	entities := t.events / eventsPerEntity
-	g := t.startGregor(servers.Node{Program: t.gregor})
+	g := t.startGregor(localgregor.Node{Program: t.gregor})
 	g.create("plain", nil)
 	for topic, perBatch := range map[string]int{"events": 1, "batched": 100} {
 		g.create(topic, conditional)

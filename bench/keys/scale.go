@@ -7,10 +7,10 @@ import (
 	"syscall"
 	"time"
 
-	"gregor/bench/internal/servers"
 	"gregor/bench/proc"
 	"gregor/internal/testing/await"
 	"gregor/internal/testing/cgroup"
+	"gregor/internal/testing/localgregor"
 )
 
 const (
@@ -112,7 +112,7 @@ func (t *trial) startCapped() *node {
 		warn(await.Success(time.Minute, group.Remove))
 	})
 
-	n := t.startGregor(servers.Node{Program: t.gregor, Memory: group})
+	n := t.startGregor(localgregor.Node{Program: t.gregor, Prefix: group.Enter(nil)})
 	n.create("plain", nil)
 	n.create("events", conditional)
 	return n

@@ -15,11 +15,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/bench/internal/servers"
 	"gregor/internal/diagnose/linkstatus"
 	"gregor/internal/protocol/extension"
-	"gregor/internal/testing/await"
 	"gregor/internal/testing/freeport"
+	"gregor/internal/testing/localgregor"
 	"gregor/internal/testing/process"
 )
 
@@ -75,12 +74,9 @@ func (b *bench) freeAddr() string {
 }
 
 func (b *bench) start() {
-	first, controller := b.freeAddr(), b.freeAddr()
-	quorum := []string{"controller.quorum.voters=1@" + controller, "controller.listener.names=CONTROLLER"}
-	b.source = b.startNode("source", first, append(quorum, "node.id=1", "process.roles=broker,controller",
-		"listeners=PLAINTEXT://"+first+",CONTROLLER://"+controller)...)
-	b.startNode("follower", b.freeAddr(), append(quorum, "node.id=2", "process.roles=broker",
-		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT")...).client.Close()
+	first, second, quorum := b.freeAddr(), b.freeAddr(), localgregor.Quorum{1: b.freeAddr()}
+	b.source = b.startNode("source", first, quorum.Settings(1, first)...)
+	b.startNode("follower", second, quorum.Settings(2, second)...).client.Close()
 	b.target = b.startNode("target", b.freeAddr(), "gregor.link.sources.dir="+b.dir)
 	b.check(os.WriteFile(filepath.Join(b.dir, linkName+".properties"), []byte("bootstrap.servers="+first), 0o600))
 	b.until(func() bool {
@@ -92,9 +88,15 @@ func (b *bench) start() {
 
 func (b *bench) startNode(name, addr string, settings ...string) node {
 	defaults := []string{"gregor.durable=false", "offsets.topic.replication.factor=1", "log.segment.delete.delay.ms=0"}
-	server := servers.Node{Program: *gregor, Addr: addr, Dir: filepath.Join(b.dir, name), Settings: append(defaults, settings...)}
-	n := node{addr: addr, pid: b.launch(name, server.CommandLine()...)}
-	b.check(await.Listener(time.Minute, addr))
+	data := filepath.Join(b.dir, name)
+	server := localgregor.Node{Program: *gregor, Addr: addr, DataDir: data, LogFile: data + ".log", Settings: append(defaults, settings...)}
+	n := node{addr: addr}
+	b.check(server.Start(b.ctx))
+	if server.Process != nil {
+		n.pid = server.Pid()
+		b.processes = append(b.processes, server.Process)
+	}
+
 	n.client = b.connect(addr)
 	n.admin = kadm.NewClient(n.client)
 	return n

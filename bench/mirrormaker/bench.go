@@ -15,10 +15,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/bench/internal/servers"
 	"gregor/bench/proc"
 	"gregor/internal/testing/await"
 	"gregor/internal/testing/freeport"
+	"gregor/internal/testing/localgregor"
 	"gregor/internal/testing/process"
 )
 
@@ -115,11 +115,11 @@ func (b *bench) startNode(ctx context.Context, name string) (n node, err error) 
 		"gregor.durable=false", "group.initial.rebalance.delay.ms=0",
 		"log.segment.bytes=16000000", "log.segment.delete.delay.ms=0", "log.retention.check.interval.ms=1000",
 	}
-	running, err := servers.Node{Program: *gregor, Addr: n.addr, Dir: filepath.Join(b.dir, name), Settings: settings}.Start(ctx)
-	if err != nil {
+	server := localgregor.Node{Program: *gregor, Addr: n.addr, DataDir: filepath.Join(b.dir, name), Settings: settings}
+	if err := server.Start(ctx); err != nil {
 		return n, err
 	}
-	b.processes = append(b.processes, running)
+	b.processes = append(b.processes, server.Process)
 
 	n.client, err = kgo.NewClient(kgo.SeedBrokers(n.addr), kgo.ProducerBatchCompression(kgo.NoCompression()))
 	return n, err

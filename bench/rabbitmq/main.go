@@ -16,13 +16,16 @@ import (
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
+
+	"gregor/internal/testing/freeport"
+	"gregor/internal/testing/localgregor"
 )
 
 const prefetch = 4000 // the connector's default
 
 var (
-	dir      = flag.String("dir", "", "temporary directory with the program gregor")
-	brokers  = flag.String("brokers", "", "address of Gregor")
+	dir      = flag.String("dir", "", "a temporary directory")
+	gregor   = flag.String("gregor", "", "the program")
 	port     = flag.String("port", "", "port of RabbitMQ on this machine")
 	messages = flag.Int("n", 30_000, "messages in a round")
 	size     = flag.Int("size", 256, "bytes in a message")
@@ -31,9 +34,18 @@ var (
 
 func main() {
 	flag.Parse()
+	addr, err := freeport.Addr()
+	ok(err)
+	node := localgregor.Node{
+		Program: *gregor, Addr: addr, DataDir: filepath.Join(*dir, "data"), Settings: []string{"group.initial.rebalance.delay.ms=0"},
+	}
+	ok(node.Start(context.Background()))
+	defer node.Kill()
+
+	throughTopic := func(from, to string) (stop func()) { return connectors(node.Addr, from, to) }
 	var ratios []float64
 	for round := range max(1, *rounds) {
-		bare, bridged := measure(fmt.Sprint("bare", round), relay), measure(fmt.Sprint("gregor", round), connectors)
+		bare, bridged := measure(fmt.Sprint("bare", round), relay), measure(fmt.Sprint("gregor", round), throughTopic)
 		fmt.Printf("bare %7.0f messages/s   through a topic %7.0f messages/s   ratio %.2f\n", bare, bridged, bridged/bare)
 		ratios = append(ratios, bridged/bare)
 	}
@@ -105,16 +117,16 @@ func relay(from, to string) (stop func()) {
 	return func() { ok(in.Close()) }
 }
 
-func connectors(from, to string) (stop func()) {
+func connectors(broker, from, to string) (stop func()) {
 	file := func(name, text string) string {
 		path := filepath.Join(*dir, name+".properties")
 		ok(os.WriteFile(path, []byte(text), 0o600))
 		return path
 	}
-	gregor, common := filepath.Join(*dir, "gregor"), "\nvalue.converter=ByteArrayConverter\nrabbitmq.port="+*port
-	ok(exec.Command(gregor, "topic", "create", from, "-b", *brokers).Run())
-	cmd := exec.Command(gregor, "connect",
-		file("worker", "listeners=http://127.0.0.1:0\nbootstrap.servers="+*brokers+"\noffset.storage.file.filename="+filepath.Join(*dir, "offsets")),
+	common := "\nvalue.converter=ByteArrayConverter\nrabbitmq.port=" + *port
+	ok(exec.Command(*gregor, "topic", "create", from, "-b", broker).Run())
+	cmd := exec.Command(*gregor, "connect",
+		file("worker", "listeners=http://127.0.0.1:0\nbootstrap.servers="+broker+"\noffset.storage.file.filename="+filepath.Join(*dir, "offsets")),
 		file("source", "connector.class=rabbitmq-source\nname="+from+"\nrabbitmq.queue="+from+"\nkafka.topic="+from+common),
 		file("sink", "connector.class=rabbitmq-sink\nname="+to+"\ntopics="+from+"\nrabbitmq.routing.key="+to+common))
 	cmd.Stderr = os.Stderr

@@ -8,7 +8,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -56,10 +55,9 @@ func (m *measuring) begin(name string) *span {
 }
 
 func (m *measuring) takeProfile(b *broker, name string) {
-	base := b.http[:len(b.http)-len("/metrics")]
 	for kind, page := range map[string]string{"cpu": "/debug/pprof/profile?seconds=10", "heap": "/debug/pprof/heap"} {
 		f := filepath.Join(*profile, fmt.Sprintf("%s-%d.%s", name, b.id, kind))
-		if err := save(base+page, f); err != nil {
+		if err := save(b.http+page, f); err != nil {
 			fmt.Fprintln(os.Stderr, "profile:", err)
 		}
 	}
@@ -113,7 +111,7 @@ func (m *measuring) create(ctx context.Context) error {
 }
 
 func (m *measuring) rest(what, name string) error {
-	time.Sleep(10 * time.Second)
+	time.Sleep(*rest)
 	s := m.begin(name)
 	time.Sleep(*idle)
 	s.end(what)
@@ -161,7 +159,7 @@ func (m *measuring) scrape(ctx context.Context) error {
 	before := cpu(b.pid)
 	size := 0
 	for range times {
-		n, err := get(ctx, b.http)
+		n, err := get(ctx, b.http+"/metrics")
 		if err != nil {
 			return err
 		}
@@ -175,11 +173,10 @@ func (m *measuring) scrape(ctx context.Context) error {
 func (m *measuring) cleanRestart(ctx context.Context) error {
 	b := m.cluster.brokers[1]
 	s := m.begin("")
-	took, err := b.end(syscall.SIGTERM)
-	if err != nil {
+	if err := b.node.Stop(patience); err != nil {
 		return err
 	}
-	m.say("clean stop of one broker, ms", "%d", took.Milliseconds())
+	m.say("clean stop of one broker, ms", "%d", time.Since(s.at).Milliseconds())
 	s.end("...")
 	return m.back(ctx, b, "clean")
 }
@@ -302,9 +299,7 @@ func (m *measuring) failover(controller bool) func(context.Context) error {
 		witness := m.other(b)
 		s := m.begin("failover-" + map[bool]string{false: "broker", true: "controller"}[controller])
 		began := time.Now()
-		if _, err := b.end(syscall.SIGKILL); err != nil {
-			return err
-		}
+		b.node.Kill()
 		var led time.Duration
 		leaders := func(ctx context.Context) (map[place]state, error) {
 			one, cancel := context.WithTimeout(ctx, 2*time.Second)

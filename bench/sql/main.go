@@ -21,8 +21,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/bench/internal/servers"
 	"gregor/bench/internal/stats"
+	"gregor/internal/testing/localgregor"
 )
 
 var (
@@ -67,14 +67,13 @@ func run(ctx context.Context) (err error) {
 		b.sizes = append(b.sizes, n)
 	}
 
-	node := servers.Node{Program: *gregor, Addr: *broker, Dir: "gregor-data", Settings: []string{
+	node := localgregor.Node{Program: *gregor, Addr: *broker, DataDir: "gregor-data", Settings: []string{
 		"gregor.durable=false", "offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=0",
 	}}
-	server, err := node.Start(ctx)
-	if err != nil {
+	if err := node.Start(ctx); err != nil {
 		return err
 	}
-	defer server.Kill()
+	defer node.Kill()
 	if b.client, err = kgo.NewClient(kgo.SeedBrokers(*broker), kgo.ProducerBatchCompression(kgo.NoCompression())); err != nil {
 		return err
 	}

@@ -11,10 +11,13 @@ import (
 
 // crash restores a large table, kills the application while it updates the table, and starts it again.
 func (b *bench) crash(ctx context.Context, t trial) error {
-	// The updates exceed the memory for unflushed writes. Each reads the old entry from disk, so more would only take longer.
-	const entryBytes, updates = 4000, 50_000
+	const entryBytes = 4000
+	entries := int(b.stateGB * 1e9 / entryBytes)
+	// At the default size, the updates exceed the memory for unflushed writes. Each reads the old entry from disk,
+	// so more would only take longer.
+	updates := min(entries, 50_000)
 	if err := cmp.Or(b.fill(ctx, t.in, 0, 0, 0),
-		b.fill(ctx, t.id+"-state-changelog", int(b.stateGB*1e9/entryBytes), 1<<50, entryBytes)); err != nil {
+		b.fill(ctx, t.id+"-state-changelog", entries, 1<<50, entryBytes)); err != nil {
 		return err
 	}
 	start := func() (*application, time.Duration, error) {

@@ -13,6 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
+// usualTimed is the default number of records whose latency is measured. They follow a warm-up of three seconds.
+const usualTimed = 5000
+
 // pacedLoad is the input and the application of a workload that measures latency.
 type pacedLoad struct {
 	application string
@@ -33,7 +36,7 @@ var pacedLoads = map[string]pacedLoad{
 // latency sends records through a workload at a steady rate, and measures the time until a consumer has each result.
 func (b *bench) latency(ctx context.Context, t trial, name string) error {
 	load := pacedLoads[name]
-	warmUp, measured := 3*load.rate, 5000
+	warmUp, measured := 3*load.rate*b.timed/usualTimed, b.timed
 	if _, err := kadm.NewClient(b.client).CreateTopic(ctx, load.partitions, -1, nil, t.in); err != nil {
 		return err
 	}

@@ -9,11 +9,15 @@ import (
 	"flag"
 	"fmt"
 	"log"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/testing/freeport"
+	"gregor/internal/testing/localgregor"
 )
 
 // targets are CPU seconds for a million records.
@@ -34,7 +38,8 @@ type library struct {
 
 type bench struct {
 	brokers, dir, prefix       string
-	profiles                   string
+	gregor, profiles           string
+	timed                      int
 	stateGB                    float64
 	brokerPID, records, rounds int
 	libraries                  []library
@@ -44,10 +49,12 @@ type bench struct {
 
 func main() {
 	b := &bench{prefix: fmt.Sprint("bench-", time.Now().UnixMilli())}
-	flag.StringVar(&b.brokers, "brokers", "", "address of the broker")
+	flag.StringVar(&b.gregor, "gregor", "", "the program of the broker")
+	flag.StringVar(&b.brokers, "brokers", "", "address of a running broker, which is used instead")
 	flag.IntVar(&b.brokerPID, "broker-pid", 0, "its process id, to measure its CPU time")
 	flag.StringVar(&b.dir, "dir", "", "directory for state")
 	flag.IntVar(&b.records, "records", 3_000_000, "records of a run; the first third is not measured")
+	flag.IntVar(&b.timed, "timed", usualTimed, "measured records of a workload for latency; the warm-up changes in proportion")
 	flag.IntVar(&b.rounds, "rounds", 5, "runs of each workload and library")
 	flag.StringVar(&b.profiles, "profiles", "", "directory for a CPU profile of each workload in Go")
 	app := flag.String("go", "", "the program interop/streamsapp")
@@ -72,11 +79,20 @@ func main() {
 }
 
 func (b *bench) run(ctx context.Context, workloads []string) (err error) {
-	if b.brokers == "" || b.rounds < 1 || b.records < 1000 || slices.ContainsFunc(workloads, func(w string) bool {
+	if b.rounds < 1 || b.timed < 1 || b.records < 1000 || slices.ContainsFunc(workloads, func(w string) bool {
 		return targets[w] == 0 && w != "latency" && w != "crash" && w != "nexmark" && !slices.Contains(mergeWorkloads, w)
 	}) {
-		return errors.New("a broker, one round, 1,000 records and known workloads are needed; see -help")
+		return errors.New("one round, one timed record, 1,000 records and known workloads are needed; see -help")
 	}
+	if b.brokers == "" {
+		node, err := b.startBroker(ctx)
+		if err != nil {
+			return err
+		}
+		defer node.Kill()
+		b.brokers, b.brokerPID = node.Addr, node.Pid()
+	}
+
 	if b.client, err = kgo.NewClient(kgo.SeedBrokers(b.brokers), kgo.ProducerBatchCompression(kgo.NoCompression())); err != nil {
 		return err
 	}
@@ -104,6 +120,18 @@ func (b *bench) run(ctx context.Context, workloads []string) (err error) {
 		}
 	}
 	return nil
+}
+
+func (b *bench) startBroker(ctx context.Context) (*localgregor.Node, error) {
+	addr, err := freeport.Addr()
+	if err != nil {
+		return nil, err
+	}
+	node := &localgregor.Node{Program: b.gregor, Addr: addr, DataDir: filepath.Join(b.dir, "data"), Settings: []string{
+		"gregor.durable=false", "group.streams.initial.rebalance.delay.ms=0", "group.streams.assignment.interval.ms=0",
+		"group.streams.min.heartbeat.interval.ms=500", "group.streams.heartbeat.interval.ms=500",
+	}}
+	return node, node.Start(ctx)
 }
 
 func (b *bench) librariesFor(workload string) []library {

@@ -48,7 +48,7 @@ func restoreRate(t *trial) {
 
 // command runs a command of gregor for the server.
 func (s *server) command(args ...string) {
-	if out, err := exec.CommandContext(s.ctx, s.gregor, append(args, "-b", s.addr)...).CombinedOutput(); err != nil {
+	if out, err := exec.CommandContext(s.ctx, s.gregor, append(args, "-b", s.node.Addr)...).CombinedOutput(); err != nil {
 		s.must(fmt.Errorf("gregor %s: %w: %s", args[0], err, out))
 	}
 }

@@ -21,20 +21,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/bench/internal/servers"
 	"gregor/bench/proc"
 	"gregor/internal/testing/await"
 	"gregor/internal/testing/freeport"
-	"gregor/internal/testing/process"
+	"gregor/internal/testing/localgregor"
 )
 
 // server is a broker, Gregor or Kafka, with one client.
 type server struct {
 	*trial
-	addr    string
-	argv    []string
-	process *process.Process
-	admin   *kadm.Client
+	node  *localgregor.Node
+	admin *kadm.Client
 }
 
 func (t *trial) freeAddr() string {
@@ -49,12 +46,11 @@ func (t *trial) newDir() string {
 	return dir
 }
 
-func (t *trial) launch(cmd *exec.Cmd, addr string) *process.Process {
-	p, err := process.StartWithLog(cmd, filepath.Join(t.newDir(), "log"))
-	t.must(err)
-	t.cleanups = append(t.cleanups, p.Kill)
-	t.must(await.Listener(time.Minute, addr))
-	return p
+// launch starts another program than Gregor, and waits until it listens at the node's address.
+func (t *trial) launch(node *localgregor.Node, line ...string) {
+	t.must(node.LaunchCommand(line...))
+	t.cleanups = append(t.cleanups, node.Kill)
+	t.must(await.Listener(time.Minute, node.Addr))
 }
 
 // directoryStore returns settings that both brokers understand.
@@ -74,44 +70,42 @@ var tiering = []string{
 
 func (t *trial) startGregor(program string, settings ...[]string) *server {
 	all := append([]string{"gregor.durable=false"}, slices.Concat(settings...)...)
-	node := servers.Node{Program: program, Addr: t.freeAddr(), Dir: t.newDir(), Settings: all}
-	s := &server{trial: t, addr: node.Addr, argv: node.CommandLine()}
-	s.start()
-	return s
+	node := &localgregor.Node{Program: program, Addr: t.freeAddr(), DataDir: t.newDir(), Settings: all}
+	t.must(node.Start(t.ctx))
+	t.cleanups = append(t.cleanups, node.Kill)
+	return t.connect(node)
 }
 
 func (t *trial) startKafka() *server {
-	addr, controller := t.freeAddr(), t.freeAddr()
+	node, quorum := &localgregor.Node{Addr: t.freeAddr()}, localgregor.Quorum{1: t.freeAddr()}
 	file := filepath.Join(t.newDir(), "server.properties")
-	settings := slices.Concat(tiering, t.directoryStore(), []string{
-		"process.roles=broker,controller", "node.id=1", "controller.listener.names=CONTROLLER", "controller.quorum.voters=1@" + controller,
-		"listeners=PLAINTEXT://" + addr + ",CONTROLLER://" + controller, "log.dirs=" + t.newDir(),
-	})
+	settings := slices.Concat(tiering, t.directoryStore(), quorum.Settings(1, node.Addr), []string{"log.dirs=" + t.newDir()})
 	t.must(os.WriteFile(file, []byte(strings.Join(settings, "\n")), 0o600))
 	java := []string{"java", "-Xmx1g", "-cp", filepath.Join(t.cache, "java", "libs", "*")}
 	format := append(slices.Clone(java[1:]), "kafka.tools.StorageTool", "format", "-t", "YmVuY2gtb2YtdGllcmluZw", "-c", file)
 	t.must(exec.Command(java[0], format...).Run())
-	s := &server{trial: t, addr: addr, argv: append(java, "kafka.Kafka", file)}
-	s.start()
+	t.launch(node, append(java, "kafka.Kafka", file)...)
+	return t.connect(node)
+}
+
+func (t *trial) connect(node *localgregor.Node) *server {
+	s := &server{trial: t, node: node}
+	s.admin = kadm.NewClient(s.client())
 	return s
 }
 
-func (s *server) start() {
-	s.process = s.launch(exec.Command(s.argv[0], s.argv[1:]...), s.addr)
-	s.admin = kadm.NewClient(s.client())
-}
-
-// restart empties the broker's cache of downloads.
+// restart empties Gregor's cache of downloads.
 func (s *server) restart() {
-	s.must(s.process.Stop(time.Minute))
-	s.start()
+	s.must(s.node.Stop(time.Minute))
+	s.must(s.node.Start(s.ctx))
+	s.admin = kadm.NewClient(s.client())
 	_, err := s.admin.ListTopics(s.ctx)
 	s.must(err)
 }
 
 func (s *server) client(opts ...kgo.Opt) *kgo.Client {
 	cl, err := kgo.NewClient(append([]kgo.Opt{
-		kgo.SeedBrokers(s.addr), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		kgo.SeedBrokers(s.node.Addr), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.RequestTimeoutOverhead(time.Minute), kgo.MetadataMinAge(100 * time.Millisecond),
 	}, opts...)...)
 	s.must(err)
@@ -121,16 +115,16 @@ func (s *server) client(opts ...kgo.Opt) *kgo.Client {
 
 // cpu returns the seconds that the broker uses during f.
 func (s *server) cpu(f func()) float64 {
-	before, err := proc.CPU(s.process.Pid())
+	before, err := proc.CPU(s.node.Pid())
 	s.must(err)
 	f()
-	after, err := proc.CPU(s.process.Pid())
+	after, err := proc.CPU(s.node.Pid())
 	s.must(err)
 	return after - before
 }
 
 // memory returns the MB that the broker has apart from files.
-func (s *server) memory() float64 { return proc.Status(s.process.Pid(), "RssAnon") }
+func (s *server) memory() float64 { return proc.Status(s.node.Pid(), "RssAnon") }
 
 // slowStore is MinIO behind a proxy that delays each request by storeDelay.
 type slowStore struct {
@@ -145,10 +139,10 @@ const storeDelay = 30 * time.Millisecond
 func (t *trial) startSlowStore() *slowStore {
 	dir, addr := t.newDir(), t.freeAddr()
 	t.must(os.MkdirAll(filepath.Join(dir, "data", "bucket"), 0o700))
-	cmd := exec.Command(filepath.Join(t.cache, "minio", "bin", "minio"), "server", "--quiet", "--address", addr, filepath.Join(dir, "data"))
-	cmd.Env = append(os.Environ(),
-		"MINIO_ROOT_USER=user", "MINIO_ROOT_PASSWORD=password", "MINIO_BROWSER=off", "MINIO_UPDATE=off", "HOME="+dir)
-	t.launch(cmd, addr)
+	minio := &localgregor.Node{Addr: addr, Env: []string{
+		"MINIO_ROOT_USER=user", "MINIO_ROOT_PASSWORD=password", "MINIO_BROWSER=off", "MINIO_UPDATE=off", "HOME=" + dir,
+	}}
+	t.launch(minio, filepath.Join(t.cache, "minio", "bin", "minio"), "server", "--quiet", "--address", addr, filepath.Join(dir, "data"))
 	s, proxy := &slowStore{}, httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: addr})
 	proxy.ErrorLog = log.New(io.Discard, "", 0) // A broker that stops breaks its requests off.
 	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -147,7 +147,7 @@ func (f *floor) topic(name []byte) *topic {
 func (c *conn) produce(body []byte) {
 	t := take{body}
 	t.str()
-	acks := t.i16()
+	t.i16()
 	t.i32()
 	topics := t.i32()
 	b := binary.BigEndian.AppendUint32(c.out, uint32(topics))
