@@ -41,7 +41,7 @@ func BenchmarkSnapshot(b *testing.B) {
 		}
 	}
 	img := l.Image()
-	m := snapshotMeta{index: 7, term: 3, conf: &pb.ConfState{}}
+	m := snapshotMeta{index: 7, term: 3, conf: &pb.ConfState{Voters: []uint64{1}}}
 	var file []byte
 	b.Run("write", func(b *testing.B) {
 		for b.Loop() {
