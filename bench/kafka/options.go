@@ -24,6 +24,7 @@ type options struct {
 	list           bool
 	render         string
 	tuned          []tunedCase // If it is not empty, these cases run instead of rows.
+	allowSlow      bool
 	java           javaPaths
 	interop        interopPaths
 	args           []string
@@ -59,6 +60,7 @@ func parseOptions(args []string, getenv func(string) string, usage io.Writer) (o
 		o.tuned, err = chooseTunedCases(s)
 		return err
 	})
+	f.BoolVar(&o.allowSlow, "allow-slow", false, "with -tuned, the verdict SLOW does not make the exit status 1")
 	f.IntVar(&o.rounds, "rounds", 5, "rounds of each side in each row")
 	f.DurationVar(&o.duration, "duration", 3*time.Second, "length of a round")
 	f.DurationVar(&o.warm, "warm", 150*time.Second, "load on a new Kafka before its first row; twice as long on three nodes")
@@ -111,7 +113,7 @@ func (o options) sidesChosenFor(r row) []side {
 // refuseFlagsOfRows returns an error if a flag is set that would have no effect on tuned clients.
 func refuseFlagsOfRows(f *flag.FlagSet) (err error) {
 	f.Visit(func(set *flag.Flag) {
-		if !slices.Contains([]string{"tuned", "dir", "out"}, set.Name) {
+		if !slices.Contains([]string{"tuned", "allow-slow", "dir", "out"}, set.Name) {
 			err = fmt.Errorf("-%s has no effect with -tuned", set.Name)
 		}
 	})

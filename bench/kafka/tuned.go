@@ -104,6 +104,9 @@ func measureTuned(ctx context.Context, o options, dir string, run report.Results
 	}
 
 	summary, passed := report.TunedSummary(results)
+	if o.allowSlow {
+		passed = !slices.ContainsFunc(results, func(c report.TunedCase) bool { return c.Verdict() == report.Failed })
+	}
 	if !passed {
 		return errors.New(summary)
 	}

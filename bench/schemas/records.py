@@ -19,7 +19,7 @@ from datetime import datetime, timedelta, timezone
 
 from google.protobuf import descriptor_pool, json_format, message_factory, timestamp_pb2
 
-from server import Server, running
+from server import NotFound, Server, running
 
 ROUNDS, SCALE = int(os.environ.get("ROUNDS", "3")), float(os.environ.get("SCALE", "1"))
 REQUEST_BYTES = 1 << 20
@@ -111,6 +111,19 @@ class Topics:
         step = max(REQUEST_BYTES // len(lines[0]), 1)
         self.requests = [lines[i : i + step] for i in range(0, len(lines), step)]
         self.media_type = f"application/vnd.kafka.{kind.lower()}.v2+json"
+        self.await_console()
+
+    def await_console(self) -> None:
+        """The console knows a new topic only after its next look at the cluster. The topic for writing is the newer one."""
+        console, deadline = self.server.connect("console"), time.monotonic() + 60
+        while True:
+            try:
+                console.text("POST", "/console/api/records/search", {"topic": self.written})
+                return
+            except NotFound:
+                if time.monotonic() > deadline:
+                    raise
+                time.sleep(0.1)
 
     def consume(self) -> float:
         seconds, output = self.server.command("consume", self.read, "--decode")

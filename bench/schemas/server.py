@@ -12,6 +12,10 @@ from collections.abc import Callable, Iterator
 import localgregor
 
 
+class NotFound(RuntimeError):
+    """A response has the status 404."""
+
+
 class Service:
     """One HTTP connection, which keeps the last cookie."""
 
@@ -25,7 +29,8 @@ class Service:
         response = self.connection.getresponse()
         text = response.read()
         if response.status >= 300:
-            raise RuntimeError(f"{method} {path} has the status {response.status}: {text[:500]!r}")
+            failure = NotFound if response.status == http.HTTPStatus.NOT_FOUND else RuntimeError
+            raise failure(f"{method} {path} has the status {response.status}: {text[:500]!r}")
         if cookie := response.getheader("Set-Cookie"):
             self.headers["Cookie"] = cookie.split(";")[0]
         return text

@@ -160,7 +160,12 @@ func TestApplyExampleOfGuide(t *testing.T) {
 
 // BenchmarkApply shows how the time grows with the topics. It includes the work of a broker with its files in memory.
 func BenchmarkApply(b *testing.B) {
-	for _, topics := range []int{1000, 10_000} {
+	sizes := []int{1000, 10_000}
+	if testing.Short() {
+		sizes = []int{100}
+	}
+
+	for _, topics := range sizes {
 		var file strings.Builder
 		file.WriteString("topics:\n")
 		for i := range topics {

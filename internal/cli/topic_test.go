@@ -284,6 +284,11 @@ func TestTrimOfACompactedTopicFollowsItsOwnAdvice(t *testing.T) {
 
 // BenchmarkTopicList compares the list of 10,000 topics, each with a record, with the requests for their offsets alone.
 func BenchmarkTopicList(b *testing.B) {
+	perRequest := 1000
+	if testing.Short() {
+		perRequest = 10
+	}
+
 	broker := brokertest.Start(b)
 	cl := assert.Must(kgo.NewClient(kgo.SeedBrokers(broker.Addr())))
 	defer cl.Close()
@@ -291,7 +296,7 @@ func BenchmarkTopicList(b *testing.B) {
 	for i := range 10 {
 		var names []string
 		var records []*kgo.Record
-		for j := range 1000 {
+		for j := range perRequest {
 			names = append(names, fmt.Sprint("topic-", i, "-", j))
 			records = append(records, &kgo.Record{Topic: names[j]})
 		}

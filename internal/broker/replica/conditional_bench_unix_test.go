@@ -36,7 +36,11 @@ func benchmarkConditions(b *testing.B, durable bool, kind string) {
 		}
 	})[0]
 
-	last := make([]int64, 1_000_000)
+	keys := 1_000_000
+	if testing.Short() {
+		keys = 10_000
+	}
+	last := make([]int64, keys)
 	builder := batch.NewBuilder(batch.None)
 	for key := range last {
 		last[key] = int64(key)

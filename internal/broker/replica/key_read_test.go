@@ -284,7 +284,12 @@ func TestReadByKeyBeginsAgainWhenItIsOvertaken(t *testing.T) {
 
 // BenchmarkReadByKey reads 20 events that are spread over a million, from real files in the page cache.
 func BenchmarkReadByKey(b *testing.B) {
-	const keys, events = 50_000, 20
+	const events = 20
+	keys := 50_000
+	if testing.Short() {
+		keys = 640
+	}
+
 	for _, perBatch := range []int{1, 64} {
 		b.Run(fmt.Sprint("batches of ", perBatch), func(b *testing.B) {
 			w := begin(b, nil, 1)

@@ -5,6 +5,7 @@
 package storage
 
 import (
+	"fmt"
 	"syscall"
 	"testing"
 	"time"
@@ -15,10 +16,15 @@ import (
 
 // BenchmarkCleanStop closes a directory in which every log was written to. Run it with -benchtime=1x.
 func BenchmarkCleanStop(b *testing.B) {
+	logs, producers := 12_000, 1_000_000
+	if testing.Short() {
+		logs, producers = 120, 10_000
+	}
+
 	for _, c := range []struct {
 		name            string
 		logs, producers int
-	}{{"logs=12000", 12_000, 1}, {"producers=1000000", 1, 1_000_000}} {
+	}{{fmt.Sprint("logs=", logs), logs, 1}, {fmt.Sprint("producers=", producers), 1, producers}} {
 		b.Run(c.name, func(b *testing.B) {
 			b.ReportAllocs()
 			var cpu time.Duration

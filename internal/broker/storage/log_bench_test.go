@@ -138,11 +138,16 @@ func BenchmarkRead(b *testing.B) {
 
 // BenchmarkReadOld is BenchmarkRead for bytes whose check has expired, in the page cache.
 func BenchmarkReadOld(b *testing.B) {
+	logBytes := 256 << 20
+	if testing.Short() {
+		logBytes = 4 << 20
+	}
+
 	for _, size := range []int{200, 16 << 10, 140 << 10} {
 		b.Run(fmt.Sprint(size), func(b *testing.B) {
 			l := benchLog(b, LogConfig{}.WithDefaults())
 			v := sized(size)
-			for range (256 << 20) / size {
+			for range logBytes / size {
 				if _, err := l.Append(v, Append{}); err != nil {
 					b.Fatal(err)
 				}

@@ -256,11 +256,16 @@ func TestNewPiecesAheadReplaceTheOldest(t *testing.T) {
 // BenchmarkColdReader measures the p99 of commits (ms) alone, beside a reader of data that is not
 // cached, and beside one that is not paced.
 func BenchmarkColdReader(b *testing.B) {
+	segmentMB := int64(256)
+	if testing.Short() {
+		segmentMB = 8
+	}
+
 	d := openTestDir(b, vfs.OS(), b.TempDir(), Events{})
 	b.Cleanup(func() { d.Abandon() })
 	open := func(name string) *Log {
 		l, err := d.Open(Name{name, 0}, testID, LogConfig{
-			Create: true, Durable: name == "new", SegmentBytes: 256 << 20, Retention: -1,
+			Create: true, Durable: name == "new", SegmentBytes: segmentMB << 20, Retention: -1,
 		}.WithDefaults())
 		if err != nil {
 			b.Fatal(err)
@@ -268,7 +273,7 @@ func BenchmarkColdReader(b *testing.B) {
 		return l
 	}
 	old, busy := open("old"), open("new")
-	for range 1200 {
+	for range 5 * segmentMB {
 		if _, err := old.Append(sized(1<<20), Append{}); err != nil {
 			b.Fatal(err)
 		}
