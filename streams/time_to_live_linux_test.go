@@ -21,7 +21,11 @@ import (
 // BenchmarkTimeToLive counts 200,000 records in one task on disk, without a broker. The records are a millisecond
 // apart. With new keys, each record makes one entry expire, and the time to live decides how large the table is.
 func BenchmarkTimeToLive(b *testing.B) {
-	const records = 200_000
+	records := 200_000
+	if testing.Short() {
+		records = 10_000
+	}
+
 	for _, c := range []struct {
 		name   string
 		keys   int
@@ -43,7 +47,7 @@ func BenchmarkTimeToLive(b *testing.B) {
 				count(c.filled, c.filled+records, c.keys)
 				used += processorTime(b) - before
 			}
-			b.ReportMetric(float64(used)/float64(b.N)/records, "cpu-ns/record")
+			b.ReportMetric(float64(used)/float64(b.N)/float64(records), "cpu-ns/record")
 		})
 	}
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/bench/proc"
+	"gregor/internal/testing/await"
 	"gregor/internal/testing/localgregor"
 	"gregor/internal/testing/process"
 )
@@ -159,7 +160,7 @@ func watch(ctx context.Context, admin *kadm.Client, topic string, pid int, lines
 
 // awaitRecords returns the number of records in a topic when it has at least so many.
 func awaitRecords(ctx context.Context, admin *kadm.Client, topic string, want int64) (n int64, err error) {
-	for grew := time.Now(); time.Since(grew) < 30*time.Second; time.Sleep(20 * time.Millisecond) {
+	for grew := time.Now(); time.Since(grew) < await.Limit; time.Sleep(20 * time.Millisecond) {
 		ends, err := admin.ListEndOffsets(ctx, topic)
 		if end := ends[topic][0].Offset; err != nil || end >= want {
 			return end, err

@@ -38,6 +38,7 @@ func (s *server) create(topic string, settings ...string) {
 	}
 	_, err := s.admin.CreateTopic(s.ctx, 1, 1, configs, topic)
 	s.must(err)
+	s.await(func() bool { return s.reached(topic, (*kadm.Client).ListEndOffsets, 0) }) // Kafka answers before it serves the topic.
 }
 
 func (s *server) set(topic, name, value string) {
