@@ -23,8 +23,13 @@ import (
 
 // BenchmarkBacklog shows how merging scales. Its CPU time and memory include the broker. Run it with -benchtime 1x.
 func BenchmarkBacklog(b *testing.B) {
-	for _, writers := range []int{3, 50, 1000} {
-		for _, records := range []int{500_000, 5_000_000} {
+	allWriters, sizes := []int{3, 50, 1000}, []int{500_000, 5_000_000}
+	if testing.Short() {
+		allWriters, sizes = []int{3, 50}, []int{5000}
+	}
+
+	for _, writers := range allWriters {
+		for _, records := range sizes {
 			b.Run(fmt.Sprintf("writers=%d/records=%d", writers, records), func(b *testing.B) {
 				addr := brokerWithBacklog(b, writers, records)
 				b.Run("merged", func(b *testing.B) { workOffBacklog(b, addr, records, 0) })

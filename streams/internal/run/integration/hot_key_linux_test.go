@@ -62,7 +62,12 @@ func byValue(in clicks) clicks {
 
 // BenchmarkHotKey shows whether a record costs more in a longer run. Its CPU time includes the broker. Run it with -benchtime 1x.
 func BenchmarkHotKey(b *testing.B) {
-	for _, records := range []int{4000, 16_000} {
+	sizes := []int{4000, 16_000}
+	if testing.Short() {
+		sizes = []int{400}
+	}
+
+	for _, records := range sizes {
 		broker := brokertest.Start(b, brokertest.Log(io.Discard), brokertest.Override("group.streams.initial.rebalance.delay.ms=0"))
 		broker.Topic("in", 1)
 		client := assert.Must(kgo.NewClient(kgo.SeedBrokers(broker.Addr())))
