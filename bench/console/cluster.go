@@ -79,7 +79,8 @@ func (c *cluster) prepareNodes() {
 		settings := append(quorum.Settings(i+1, addr),
 			"gregor.http.listener="+c.addresses[6+i], "gregor.http.pprof.enable=true",
 			fmt.Sprint("gregor.console.tolerance.ms=", tolerance.Milliseconds()), "transaction.state.log.num.partitions=3")
-		c.nodes = append(c.nodes, &localgregor.Node{Program: *program, Addr: addr, DataDir: data, LogFile: data + ".log", Settings: settings})
+		node := &localgregor.Node{Program: *program, Addr: addr, DataDir: data, LogFile: data + ".log", Settings: settings}
+		c.nodes = append(c.nodes, node)
 	}
 }
 

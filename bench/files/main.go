@@ -51,7 +51,8 @@ func main() {
 }
 
 func compare(ctx context.Context) error {
-	node := localgregor.Node{Program: *gregor, Addr: *broker, DataDir: "gregor-data", Settings: []string{fmt.Sprint("gregor.durable=", *durable)}}
+	durability := fmt.Sprint("gregor.durable=", *durable)
+	node := localgregor.Node{Program: *gregor, Addr: *broker, DataDir: "gregor-data", Settings: []string{durability}}
 	if err := node.Start(ctx); err != nil {
 		return err
 	}

@@ -74,7 +74,8 @@ func (b *bench) freeAddr() string {
 }
 
 func (b *bench) start() {
-	first, second, quorum := b.freeAddr(), b.freeAddr(), localgregor.Quorum{1: b.freeAddr()}
+	first, second := b.freeAddr(), b.freeAddr()
+	quorum := localgregor.Quorum{1: b.freeAddr()}
 	b.source = b.startNode("source", first, quorum.Settings(1, first)...)
 	b.startNode("follower", second, quorum.Settings(2, second)...).client.Close()
 	b.target = b.startNode("target", b.freeAddr(), "gregor.link.sources.dir="+b.dir)
