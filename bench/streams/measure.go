@@ -65,7 +65,7 @@ func (b *bench) measure(ctx context.Context, t trial, workload string) (r result
 	if r, err = b.watch(a, float64(measured)); err != nil {
 		return r, err
 	}
-	return r, b.checkRun(ctx, t.id, t.out, committed)
+	return r, b.checkRun(ctx, t.id, t.out, committed, last)
 }
 
 // watch counts CPU time from the line "first" to the exit, so that work which a cache has put off is included.

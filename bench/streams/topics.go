@@ -45,7 +45,8 @@ func (b *bench) fill(ctx context.Context, topic string, records, distinct, value
 }
 
 // checkRun returns an error unless an application has committed all its input and has written output.
-func (b *bench) checkRun(ctx context.Context, id, out string, records int) error {
+// The number of records includes those of a repartition topic, and input does not.
+func (b *bench) checkRun(ctx context.Context, id, out string, records, input int) error {
 	adm := kadm.NewClient(b.client)
 	offsets, err := adm.FetchOffsets(kadm.RequireStable(ctx), id)
 	if err != nil {
@@ -58,7 +59,7 @@ func (b *bench) checkRun(ctx context.Context, id, out string, records int) error
 	var read, written int64
 	offsets.Each(func(o kadm.OffsetResponse) { read += o.At })
 	ends.Each(func(o kadm.ListedOffset) { written += o.Offset })
-	if read != int64(records) || written < int64(min(records, keys)/2) {
+	if read != int64(records) || written < int64(min(input, keys)/2) {
 		return fmt.Errorf("it has committed %d of %d records and written %d", read, records, written)
 	}
 	return nil
