@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Console measures the web console in Chromium on three nodes: bench/run console. The default size is
+// Console measures the web console in Chromium on three nodes: bench/console/run. The default size is
 // that of its targets; -topics 500 -groups 100 is a quick run.
 package main
 
@@ -40,6 +40,8 @@ var rows = map[string]func(context.Context, *cluster){
 	"cost": measureCost, "search": measureSearch, "latency": measureLatency, "restart": measureRestart, "causes": measureCauses,
 }
 
+const patience = 3 * time.Minute
+
 // must panics, so that the nodes are stopped.
 func must[T any](v T, err error) T {
 	check(err)
@@ -57,7 +59,7 @@ func await(ctx context.Context, pause time.Duration, holds func() bool) {
 	began := time.Now()
 	for ; !holds(); time.Sleep(pause) {
 		check(ctx.Err())
-		if time.Since(began) > 3*time.Minute {
+		if time.Since(began) > patience {
 			panic("timed out")
 		}
 	}

@@ -21,8 +21,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/bench/internal/servers"
 	"gregor/bench/proc"
+	"gregor/internal/testing/await"
+	"gregor/internal/testing/localgregor"
 	"gregor/internal/testing/process"
 )
 
@@ -50,12 +51,12 @@ func main() {
 }
 
 func compare(ctx context.Context) error {
-	node := servers.Node{Program: *gregor, Addr: *broker, Dir: "gregor-data", Settings: []string{fmt.Sprint("gregor.durable=", *durable)}}
-	running, err := node.Start(ctx)
-	if err != nil {
+	durability := fmt.Sprint("gregor.durable=", *durable)
+	node := localgregor.Node{Program: *gregor, Addr: *broker, DataDir: "gregor-data", Settings: []string{durability}}
+	if err := node.Start(ctx); err != nil {
 		return err
 	}
-	defer running.Kill()
+	defer node.Kill()
 	client, err := kgo.NewClient(kgo.SeedBrokers(*broker))
 	if err != nil {
 		return err
@@ -160,7 +161,7 @@ func watch(ctx context.Context, admin *kadm.Client, topic string, pid int, lines
 
 // awaitRecords returns the number of records in a topic when it has at least so many.
 func awaitRecords(ctx context.Context, admin *kadm.Client, topic string, want int64) (n int64, err error) {
-	for grew := time.Now(); time.Since(grew) < 30*time.Second; time.Sleep(20 * time.Millisecond) {
+	for grew := time.Now(); time.Since(grew) < await.Limit; time.Sleep(20 * time.Millisecond) {
 		ends, err := admin.ListEndOffsets(ctx, topic)
 		if end := ends[topic][0].Offset; err != nil || end >= want {
 			return end, err
