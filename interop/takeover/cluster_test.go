@@ -5,6 +5,7 @@
 package takeover
 
 import (
+	"context"
 	"crypto/sha256"
 	"fmt"
 	"io/fs"
@@ -17,6 +18,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
 
 	"gregor/internal/security/certs/certstest"
 	"gregor/internal/testing/await"
@@ -267,10 +270,25 @@ func (c *cluster) servers() (all localgregor.Cluster) {
 // awaitInSync asks only the brokers, because a node that is only a controller serves no clients.
 func (c *cluster) awaitInSync() {
 	c.t.Helper()
-	ctx := c.t.Context()
 	for seed := range strings.SplitSeq(c.seeds(), ",") {
-		fixture.Check(c.t, c.servers().Await(ctx, patience, func() error { return localgregor.CheckInSync(ctx, seed, c.brokers()) }))
+		client := fixture.Connect(c.t, seed)
+		fixture.Check(c.t, c.servers().Await(c.t.Context(), patience, func() error { return c.checkInSync(kadm.NewClient(client)) }))
+		client.Close()
 	}
+}
+
+// checkInSync also requires that no further broker is listed, such as one that was lost.
+func (c *cluster) checkInSync(admin *kadm.Client) error {
+	ctx, cancel := context.WithTimeout(c.t.Context(), 5*time.Second)
+	defer cancel()
+	m, err := admin.Metadata(ctx)
+	if err != nil {
+		return err
+	}
+	if len(m.Brokers) != c.brokers() {
+		return fmt.Errorf("%d brokers are listed, want %d", len(m.Brokers), c.brokers())
+	}
+	return localgregor.CheckMetadata(m, c.brokers())
 }
 
 func (c *cluster) kill() { c.servers().Kill() }
