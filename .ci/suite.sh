@@ -32,10 +32,17 @@ parts() { echo all; }
 slice_parts() { echo short; }
 slice() { short; }
 
-keep_log() { tee -a "$failure_log"; }
+# keep_log and report are the ends of pipelines. They outlast the SIGTERM that stops a part, to print and keep the failures so far.
+keep_log() {
+  trap '' TERM
+  tee -a "$failure_log"
+}
 
 # report turns the output of go test -json into that of go test, and records the times of tests and packages.
-report() { go run ./internal/testing/report tests "$suite" "$results/times.tsv" | keep_log; }
+report() {
+  trap : TERM
+  go run ./internal/testing/report tests "$suite" "$results/times.tsv" | keep_log
+}
 
 # run_tests reports on a command that takes the flags of go test and has -json. If all its failures are in the set-up
 # of tests with real processes (process.SetUp), each of these tests runs once more, alone.
@@ -130,7 +137,8 @@ interop_suite() { # how many tests run at a time, paths beside those of the suit
     local scalable=$results/$suite-scalable.txt
     : >"$scalable"
     INTEROP_SCALABLE=$scalable run_part_test interop/run "$suite" -parallel "$parallel"
-    [ ! -s "$scalable" ] || INTEROP_NODES=3 run_part_test interop/run "$suite" -parallel "$parallel"
+    [[ -s $scalable && $(parts) == *three-nodes* ]] || return 0
+    INTEROP_NODES=3 run_part_test interop/run "$suite" -parallel "$parallel"
   }
 }
 
@@ -145,12 +153,22 @@ end_suite() { # status
   grep -aE '^ *--- FAIL: |: SEED=[0-9]+$|^FAIL[[:space:]]+[a-z]|^panic: ' "$failure_log" | sed -n 1,40p | cut -c1-200 || true
 }
 
+# stop_part ends a part whose time is over. It fails if a test has already failed, unless a failed set-up was repeated.
+stop_part() {
+  if grep -qsaE '^ *--- FAIL: ' "$failure_log" && ! grep -qa 'in its set-up, and runs once more' "$failure_log"; then exit 1; fi
+  rm -f "$failure_log"
+  exit 130
+}
+
 run_slice_part() {
   local known
   known=$(slice_parts)
   [[ " ${known//$'\n'/ } " == *" ${PART:-?} "* ]] || { echo "set PART to one of the names that $0 slice_parts prints" >&2; return 2; }
   if [[ $PART =~ :([0-9]+/[0-9]+)$ ]]; then export SHARD=${BASH_REMATCH[1]}; fi
+  # A suite whose tests need their usual series of seeds unsets SEED. FRESH_SEED then fixes the seeds that would be random.
   export SEED=${SEED:-1}
+  export FRESH_SEED=$SEED
+  trap stop_part TERM
   slice
 }
 

@@ -16,10 +16,15 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"os/signal"
 	"slices"
+	"syscall"
 )
 
 func main() {
+	// .ci/slice stops a part with SIGTERM to all its processes. The input then ends, and the failures so far are printed.
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGTERM)
+
 	if err := run(os.Args[1:]); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)

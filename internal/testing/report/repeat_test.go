@@ -78,7 +78,8 @@ func TestOnlyFailedSetUpsAreRepeated(t *testing.T) {
 }
 
 func TestATestThatMustPassMayNotBeSkipped(t *testing.T) {
-	for lines, succeeds := range map[string]bool{"pass TestA\npass -\n": true, "skip TestA\npass -\n": false, "pass TestB\npass -\n": false} {
+	cases := map[string]bool{"pass TestA\npass -\n": true, "skip TestA\npass -\n": false, "pass TestB\npass -\n": false}
+	for lines, succeeds := range cases {
 		r := repeater{mustPass: "TestA", run: func(...string) (outcome, error) {
 			return reportTests(eventsOf(lines), io.Discard, io.Discard, "cluster")
 		}}

@@ -60,9 +60,10 @@ func try(t testing.TB, seed uint64, body func(uint64) bool) (goesOn bool) {
 }
 
 // Fresh returns a new seed for a test in real time, and logs how to get it again: SEED chooses it.
+// So does FRESH_SEED, which leaves the seeds of All as they are.
 func Fresh(t testing.TB) uint64 {
 	t.Helper()
-	seed, err := strconv.ParseUint(cmp.Or(os.Getenv("SEED"), strconv.FormatInt(rand.Int64(), 10)), 10, 63)
+	seed, err := strconv.ParseUint(cmp.Or(os.Getenv("SEED"), os.Getenv("FRESH_SEED"), strconv.FormatInt(rand.Int64(), 10)), 10, 63)
 	if err != nil {
 		t.Fatal(err)
 	}

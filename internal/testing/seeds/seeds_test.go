@@ -78,8 +78,14 @@ func TestOnlyTheSeedThatFailsIsLogged(t *testing.T) {
 
 func TestFreshSeedCanBeChosen(t *testing.T) {
 	t.Setenv("SEED", "")
+	t.Setenv("FRESH_SEED", "")
 	if first, second := Fresh(t), Fresh(t); first == second {
 		t.Errorf("two seeds are both %d, want them to differ", first)
+	}
+
+	t.Setenv("FRESH_SEED", "5")
+	if got := Fresh(t); got != 5 || One() {
+		t.Errorf("with FRESH_SEED=5 the seed is %d and One is %t, want 5 and false", got, One())
 	}
 
 	t.Setenv("SEED", "17")
