@@ -26,6 +26,7 @@ import (
 	"gregor/internal/security/certs/certstest"
 	"gregor/internal/testing/assert"
 	"gregor/internal/testing/await"
+	"gregor/internal/testing/seeds"
 	"gregor/interop/fixture"
 )
 
@@ -59,7 +60,7 @@ var oldTopics = map[string]map[string]*string{
 // three nodes that have TLS, SASL and ACLs on all listeners.
 func TestMoveFromOldKafkas(t *testing.T) {
 	t.Parallel()
-	for _, name := range append(slices.Clone(fixture.OldKafkas), "2.8-from-2.7") {
+	for _, name := range seeds.Shard(t, append(slices.Clone(fixture.OldKafkas), "2.8-from-2.7")) {
 		t.Run(name, func(t *testing.T) {
 			release, protocol, _ := strings.Cut(name, "-from-")
 			m := &oldMove{T: t, release: release, protocol: protocol, dir: t.TempDir(), written: map[string]int{}}

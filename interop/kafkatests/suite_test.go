@@ -33,11 +33,11 @@ func runGroups(t *testing.T, l layout) {
 	groups, expected := suiteFiles(t)
 	only := strings.Fields(os.Getenv("INTEROP_KAFKA_TESTS"))
 	started := 0
-	for i, g := range seeds.Shard(t, groups) {
+	for i, g := range withShardOfClasses(t, groups, l) {
 		run := jvm{threads: g.threads, layout: l, ports: allPorts / (2 * len(groups))}
 		run.firstPort = firstPort + (2*i+int(l))*run.ports
 		for _, c := range g.classes {
-			if argument := runnerArgument(c, only, expected); argument != "" && c.tests[l] > 0 {
+			if argument := runnerArgument(c, only, expected); argument != "" {
 				run.classes = append(run.classes, argument)
 			}
 		}
@@ -64,6 +64,27 @@ func runGroups(t *testing.T, l layout) {
 	if started == 0 && l == firstLayout {
 		t.Error("no class is selected")
 	}
+}
+
+// withShardOfClasses returns the groups, each with those of its classes that have tests in the layout and belong to the shard.
+// A whole group would be too long for a part of a slice.
+func withShardOfClasses(t *testing.T, groups []group, l layout) []group {
+	type place struct{ group, class int }
+	var places []place
+	selected := slices.Clone(groups)
+	for i, g := range groups {
+		selected[i].classes = nil
+		for j, c := range g.classes {
+			if c.tests[l] > 0 {
+				places = append(places, place{i, j})
+			}
+		}
+	}
+
+	for _, p := range seeds.Shard(t, places) {
+		selected[p.group].classes = append(selected[p.group].classes, groups[p.group].classes[p.class])
+	}
+	return selected
 }
 
 func isInForm(g group) bool {

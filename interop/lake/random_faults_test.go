@@ -37,8 +37,8 @@ func TestRandomTablesUnderFaults(t *testing.T) {
 				readable = p.servedBy(sinks[0])
 			}
 
-			for seed, key := range randomtable.Keys {
-				if key.Refusal != "" || (testing.Short() && seed != 2+3*turn) {
+			for _, seed := range seeds.Shard(t, below(len(randomtable.Keys))) {
+				if randomtable.Keys[seed].Refusal != "" || (testing.Short() && seed != 2+3*turn) {
 					continue
 				}
 				t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {

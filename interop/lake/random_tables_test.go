@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"gregor/internal/testing/await"
+	"gregor/internal/testing/seeds"
 	"gregor/interop/fixture"
 	"gregor/interop/randomtable"
 )
@@ -27,20 +28,28 @@ var beyondIceberg = map[string][]string{
 // TestRandomTables copies the tables of the change-capture tests to a lake. A copy must be equal, or be refused with the expected cause.
 func TestRandomTables(t *testing.T) {
 	t.Parallel()
-	seeds := 3 * len(randomtable.Keys)
+	count := 3 * len(randomtable.Keys)
 	if testing.Short() {
-		seeds = 7 // These have all types.
+		count = 7 // These have all types.
 	}
 
 	server, broker := startPostgres(t), startBroker(t)
 	w := startWorker(t, broker, "lake")
 	directory := inDirectory(t)
 	places := []place{directory, directory.servedBy(w), directory, directory.servedBy(w), directory}
-	for seed := range seeds {
+	for seed := range seeds.Shard(t, below(count)) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			copyRandomTable(newDatabase(t, server, fmt.Sprint("seed", seed)), broker, w, places[seed%len(places)], seed)
 		})
 	}
+}
+
+// below returns the numbers from 0 to n-1.
+func below(n int) (numbers []int) {
+	for i := range n {
+		numbers = append(numbers, i)
+	}
+	return numbers
 }
 
 // randomCopy is a random table on its way to a lake.

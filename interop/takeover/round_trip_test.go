@@ -17,6 +17,7 @@ import (
 
 	"gregor/internal/testing/assert"
 	"gregor/internal/testing/await"
+	"gregor/internal/testing/seeds"
 	"gregor/interop/fixture"
 )
 
@@ -33,7 +34,7 @@ type roundTrip struct {
 func TestRoundTrip(t *testing.T) {
 	fixture.LongFormOnly(t)
 	three, dedicated := []string{combined, combined, combined}, []string{controller, controller, controller, broker, broker, broker}
-	for _, from := range []struct {
+	for _, from := range seeds.Shard(t, []struct {
 		name string
 		source
 		lags bool
@@ -41,7 +42,7 @@ func TestRoundTrip(t *testing.T) {
 		{"lagging", source{release: "4.4", roles: three, secured: true}, true},
 		{"dedicated", source{release: "4.4", roles: dedicated, secured: true, dynamicQuorum: true}, false},
 		{"zookeeper", source{release: "3.9", roles: three, secured: true, withZooKeeper: true}, false},
-	} {
+	}) {
 		t.Run(from.name, func(t *testing.T) {
 			c := newCluster(t, from.source)
 			c.startKafka()

@@ -70,6 +70,9 @@ func TestCertificates(t *testing.T) {
 		})
 	}
 	podsRun()
+	if testing.Short() {
+		return
+	}
 
 	r.step(t, "a restart with the new CAs", func(t *testing.T) { r.restartWithin(t, "gregor-1") })
 	r.step(t, "a new password", func(t *testing.T) {

@@ -47,6 +47,10 @@ func TestJournalVolume(t *testing.T) {
 		r.run(t, strings.NewReplacer("sleep 35", "sleep 5", "30m", "5m").Replace(replacePods))
 		r.prints(t, "kubectl exec gregor-1 -- find /var/lib/kafka/journal/log -type f", "/journal/log/")
 	})
+	if testing.Short() {
+		return
+	}
+
 	r.step(t, "lost", func(t *testing.T) {
 		r.run(t, "kubectl delete pvc --wait=false data-gregor-1 journal-gregor-1; kubectl delete pod --grace-period=1 gregor-1")
 	})

@@ -44,6 +44,10 @@ func TestUpdates(t *testing.T) {
 		r.upgrade(t, setConfig("log.retention.hours", "4711"))
 		r.prints(t, gregor+"config show broker:0 --all", "4711")
 	})
+	if testing.Short() {
+		return
+	}
+
 	r.step(t, "a failed upgrade and its rollback", func(t *testing.T) {
 		defer r.keeps(t, "gregor-0", "gregor-1")()
 		revision := r.revision(t)
@@ -107,6 +111,10 @@ func TestRelease(t *testing.T) {
 		r.run(t, r.upgradeCommand(t, "--reuse-values --set=image.tag="+releasedImage))
 		r.prints(t, "kubectl get statefulset gregor -o jsonpath={.spec.minReadySeconds}", "35")
 	})
+	if testing.Short() {
+		return
+	}
+
 	r.step(t, "back to the released chart", func(t *testing.T) { r.run(t, "helm rollback gregor 1") })
 	r.step(t, "this chart and its image", func(t *testing.T) {
 		r.upgrade(t, "")
@@ -126,10 +134,10 @@ func TestSeparateControllers(t *testing.T) {
 	r.issue(t, "nodes", "nodes-ca", "nodes-ca.crt")
 	r.install(t, "--set=controllers.separate=true,fixedUser=false,podSecurityContext.runAsUser=100068,podSecurityContext.fsGroup=100068")
 
-	r.step(t, "a setting", func(t *testing.T) {
-		r.awaitBrokers(t, 3)
-		r.upgrade(t, setConfig("log.retention.hours", "4711"))
-	})
+	r.step(t, "installed", func(t *testing.T) { r.awaitBrokers(t, 3) })
+	if !testing.Short() {
+		r.step(t, "a setting", func(t *testing.T) { r.upgrade(t, setConfig("log.retention.hours", "4711")) })
+	}
 	r.step(t, "a controller loses its volume", func(t *testing.T) {
 		r.run(t, strings.ReplaceAll(r.guide(t, replaceVolume), "gregor-1", "gregor-controller-9000"))
 	})
@@ -158,6 +166,10 @@ func TestManifest(t *testing.T) {
 	before := r.run(t, claims)
 
 	r.step(t, "this manifest", func(t *testing.T) { r.run(t, "cp release/kubernetes/gregor.yaml .\n"+update) })
+	if testing.Short() {
+		return
+	}
+
 	r.step(t, "the chart", func(t *testing.T) {
 		r.run(t, "cp release/helm/examples/plaintext.yaml values.yaml")
 		r.run(t, r.guide(t, takeOwnership)+" --timeout=8m --set=replicas=4,services.gateway=true")
@@ -199,6 +211,11 @@ func TestScaling(t *testing.T) {
 		r.run(t, gregor+"topic delete wide")
 		r.awaitBrokers(t, 4)
 	})
+	if testing.Short() {
+		votersRun()
+		return
+	}
+
 	r.step(t, "a drain that times out and is cancelled", func(t *testing.T) {
 		r.run(t, gregor+"topic create bulk -p 6")
 		r.run(t, gregor+"perf produce bulk -n 3000 --size 10000 --rate 500")
