@@ -5,7 +5,7 @@
 #   fetch        installs what it needs, and compiles no Go
 #   build        compiles what it needs; it has no deadlines, so .ci/run may call it at a low priority
 #   parts        prints the names of the parts of a long form that would take over 30 minutes; each runs with PART set
-#   slice_parts  prints the names of the parts that .ci/slice runs, each within eight minutes; by default the short form is one part
+#   slice_parts  prints the names of the parts that .ci/slice runs, whose tests may take eight minutes; by default the short form is one part
 #   slice        runs the part in PART
 #   required     for a suite in interop, the tests that .ci/run runs, which sets REQUIRED_ONLY; empty for all
 #   paths        an extended regular expression for the files whose changes can affect it
@@ -153,9 +153,11 @@ end_suite() { # status
   grep -aE '^ *--- FAIL: |: SEED=[0-9]+$|^FAIL[[:space:]]+[a-z]|^panic: ' "$failure_log" | sed -n 1,40p | cut -c1-200 || true
 }
 
-# stop_part ends a part whose time is over. It fails if a test has already failed, unless a failed set-up was repeated.
+# stop_part ends a part whose time is over. It fails if a test has already failed. The failures before the first repetition
+# do not count, because run_tests repeats tests only if all failures are in set-ups.
 stop_part() {
-  if grep -qsaE '^ *--- FAIL: ' "$failure_log" && ! grep -qa 'in its set-up, and runs once more' "$failure_log"; then exit 1; fi
+  awk '/in its set-up, and runs once more/ && !repeated++ { failed = 0 } /^ *--- FAIL: / { failed = 1 } END { exit !failed }' \
+    "$failure_log" 2>/dev/null && exit 1
   rm -f "$failure_log"
   exit 130
 }
