@@ -37,7 +37,7 @@ func TestRandomTables(t *testing.T) {
 	w := startWorker(t, broker, "lake")
 	directory := inDirectory(t)
 	places := []place{directory, directory.servedBy(w), directory, directory.servedBy(w), directory}
-	for seed := range seeds.Shard(t, below(count)) {
+	for _, seed := range seeds.Shard(t, below(count)) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			copyRandomTable(newDatabase(t, server, fmt.Sprint("seed", seed)), broker, w, places[seed%len(places)], seed)
 		})
