@@ -156,8 +156,8 @@ end_suite() { # status
 # stop_part ends a part whose time is over. It fails if a test has already failed. The failures before the first repetition
 # do not count, because run_tests repeats tests only if all failures are in set-ups.
 stop_part() {
-  awk '/in its set-up, and runs once more/ && !repeated++ { failed = 0 } /^ *--- FAIL: / { failed = 1 } END { exit !failed }' \
-    "$failure_log" 2>/dev/null && exit 1
+  awk '/in its set-up, and runs once more/ && !repeated++ { failed = 0 } /^( *--- FAIL|panic|fatal error): / { failed = 1 }
+    END { exit !failed }' "$failure_log" 2>/dev/null && exit 1
   rm -f "$failure_log"
   exit 130
 }
