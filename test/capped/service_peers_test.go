@@ -432,8 +432,10 @@ func healthyRegistryClient(ctx context.Context, s *scene) (operation, error) {
 }
 
 // crowdConsoleReader exports the backlog. An idle one follows a quiet topic.
+// crowdConsoleReader exports the oldest records first. An export of the newest reads them all before it sends one, which can take
+// the whole test, because the console lowers its rate while the processors are busy.
 func crowdConsoleReader(ctx context.Context, s *scene, m manner, _ int) {
-	route, body := "export", `{"topic":%q,"format":"jsonl"}`
+	route, body := "export", `{"topic":%q,"format":"jsonl","oldest":true}`
 	if m == idle {
 		route, body = "follow", `{"topic":%q}`
 	}
