@@ -2,10 +2,12 @@
 
 // Shop runs one client of each kind until it is killed: Shop BOOTSTRAP STATE_DIRECTORY [NAME=VALUE...].
 // All clients get the further settings. With group.protocol=classic, there are only classic groups.
-// Both producers stop when the standard input ends. Each event is a line with its step and a number.
+// A byte of the standard input pauses both producers between their transactions, and the next one resumes them. They stop when
+// that input ends. Each event is a line with its step and a number.
 import java.time.Duration;
 import java.util.*;
 import java.util.concurrent.Callable;
+import java.util.concurrent.locks.*;
 import org.apache.kafka.clients.consumer.*;
 import org.apache.kafka.clients.producer.*;
 import org.apache.kafka.common.TopicPartition;
@@ -23,6 +25,8 @@ public final class Shop {
 
     static final Map<String, Object> common = new HashMap<>();
     static volatile boolean producing = true;
+    // The producers share the read lock while they write, and a pause holds the write lock.
+    static final ReadWriteLock pause = new ReentrantReadWriteLock(true);
 
     public static void main(String[] args) throws Exception {
         common.put("bootstrap.servers", args[0]);
@@ -39,7 +43,12 @@ public final class Shop {
         start("copies", () -> consume("copies", "classic", "copies"));
         if (!common.containsKey("group.protocol")) start("share", Shop::share);
         start("streams", () -> stream(args[1]));
-        System.in.readAllBytes();
+        while (System.in.read() >= 0) {
+            pause.writeLock().lock();
+            tell("paused", 0);
+            System.in.read();
+            pause.writeLock().unlock();
+        }
         producing = false;
     }
 
@@ -77,8 +86,10 @@ public final class Shop {
     static Void produce() throws Exception {
         try (var producer = producer()) {
             for (int i = 0; producing; i++) {
+                pause.readLock().lock();
                 producer.send(new ProducerRecord<>("events", "key " + i % 7, "" + i)).get();
                 tell("written", i);
+                pause.readLock().unlock();
                 Thread.sleep(100);
             }
         }
@@ -92,18 +103,20 @@ public final class Shop {
             producer.initTransactions();
             for (int round = 0, i = 0; producing; round++) {
                 boolean keeps = round % 3 != 2;
+                pause.readLock().lock();
                 producer.beginTransaction();
                 for (int partition = 0; partition < 2; partition++) {
                     producer.send(new ProducerRecord<>("ledger", partition, null, keeps ? "" + (i + partition) : "-1")).get();
                     Thread.sleep(100);
                 }
-                if (!keeps) {
+                if (keeps) {
+                    producer.commitTransaction();
+                    tell("committed", i++);
+                    tell("committed", i++);
+                } else {
                     producer.abortTransaction();
-                    continue;
                 }
-                producer.commitTransaction();
-                tell("committed", i++);
-                tell("committed", i++);
+                pause.readLock().unlock();
             }
         }
         tell("stopped", 1);

@@ -97,23 +97,43 @@ func (s *shop) awaitProgress(when string) {
 	})
 }
 
+// pause stops the producers, and waits until the consumers have read all committed records. Streams then has no open transaction.
+func (s *shop) pause() (resume func()) {
+	s.t.Helper()
+	toggle := func() { assert.Must(s.Stdin.Write([]byte{'\n'})) }
+	earlier := len(s.steps["paused"])
+	toggle()
+	s.until("the producers pause", func() bool { return len(s.steps["paused"]) > earlier })
+	for reader, writer := range shopWriters {
+		s.awaitAll(reader, writer)
+	}
+	return toggle
+}
+
+func (s *shop) awaitAll(reader, writer string) {
+	s.t.Helper()
+	s.until(reader+" has all records", func() bool { return len(slices.Compact(s.sorted(reader))) >= len(s.steps[writer]) })
+}
+
+func (s *shop) sorted(step string) []int { return slices.Sorted(slices.Values(s.steps[step])) }
+
 // wantEverything stops the producers, and compares what they have written with what the consumers have read.
 func (s *shop) wantEverything() {
 	s.t.Helper()
 	fixture.Check(s.t, s.Stdin.Close())
 	s.until("the producers have stopped", func() bool { return len(s.steps["stopped"]) == 2 })
 
-	sorted := func(step string) []int { return slices.Sorted(slices.Values(s.steps[step])) }
-	hasAll := func(reader, writer string) bool { return len(slices.Compact(sorted(reader))) >= len(s.steps[writer]) }
 	for reader, writer := range shopWriters {
-		s.until(reader+" has all records", func() bool { return hasAll(reader, writer) })
-		read := sorted(reader)
+		s.awaitAll(reader, writer)
+		read := s.sorted(reader)
 		if s.mayRebalance { // A member that has lost its partitions goes back to its last commit.
 			read = slices.Compact(read)
 		}
 		assert.Equal(s.t, "the records of "+reader, read, s.steps[writer])
 	}
-	s.until("the share group has all records", func() bool { return !s.hasShareGroup || hasAll("share", "written") })
+	if s.hasShareGroup {
+		s.awaitAll("share", "written")
+	}
 }
 
 // groups lists the groups with their kinds, and the ids of the members of all but the Streams group.

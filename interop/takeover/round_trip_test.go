@@ -51,12 +51,12 @@ func TestRoundTrip(t *testing.T) {
 			r.shop.awaitProgress("with Kafka")
 			r.stableFacts()
 
-			r.change("after the takeover", c.startGregor)
+			r.change("after the takeover", toGregor)
 			c.finishTakeover()
 			c.runOnEach("handover", "check")
 			r.token = scram.Auth{} // Delegation tokens end with the handover.
-			r.change("after the handover", c.handOver)
-			r.change("after the second takeover", c.startGregor)
+			r.change("after the handover", toKafka)
+			r.change("after the second takeover", toGregor)
 
 			r.shop.wantEverything()
 			r.wantEachRecordOnce()
@@ -64,8 +64,16 @@ func TestRoundTrip(t *testing.T) {
 	}
 }
 
-// change stops the cluster with an open transaction, lets start replace it, and commits that transaction.
-func (r *roundTrip) change(when string, start func()) {
+// A direction says which program replaces the other.
+type direction bool
+
+const toGregor, toKafka direction = true, false
+
+// change stops the cluster with an open transaction, replaces it, and commits that transaction.
+//
+// As the guide demands, no transaction ends while Kafka starts after a handover, because Kafka 4.4 would skip the markers of
+// partitions without a leader (KAFKA-20734). During a takeover, the shop's transactions go on.
+func (r *roundTrip) change(when string, to direction) {
 	if r.lags {
 		_ = r.nodes[r.changes].server.Stop(patience) // A JVM's status tells of the signal.
 		r.shop.awaitProgress("without one broker")
@@ -74,8 +82,15 @@ func (r *roundTrip) change(when string, start func()) {
 
 	// The sample has 10 committed payments, and each open transaction has 7.
 	facts := r.factsWithPayments(10 + 7*r.changes)
-	r.stop()
-	start()
+	if to == toGregor {
+		r.stop()
+		r.startGregor()
+	} else {
+		resume := r.shop.pause()
+		r.stop()
+		r.handOver()
+		resume()
+	}
 	r.changes++
 	r.wantFacts(when, facts)
 	r.shop.awaitProgress(when)
