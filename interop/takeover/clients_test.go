@@ -97,7 +97,7 @@ func (s *shop) awaitProgress(when string) {
 	})
 }
 
-// pause stops the producers, and waits until the consumers have read all committed records. Streams then has no open transaction.
+// pause stops the producers, and waits until the consumers have read all committed records. Streams then begins no further transaction.
 func (s *shop) pause() (resume func()) {
 	s.t.Helper()
 	toggle := func() { assert.Must(s.Stdin.Write([]byte{'\n'})) }

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
@@ -71,7 +72,7 @@ const toGregor, toKafka direction = true, false
 
 // change stops the cluster with an open transaction, replaces it, and commits that transaction.
 //
-// As the guide demands, no transaction ends while Kafka starts after a handover, because Kafka 4.4 would skip the markers of
+// No transaction ends while Kafka starts after a handover, because Kafka 4.4 would skip the markers of
 // partitions without a leader (KAFKA-20734). During a takeover, the shop's transactions go on.
 func (r *roundTrip) change(when string, to direction) {
 	if r.lags {
@@ -87,6 +88,7 @@ func (r *roundTrip) change(when string, to direction) {
 		r.startGregor()
 	} else {
 		resume := r.shop.pause()
+		r.awaitOneTransaction()
 		r.stop()
 		r.handOver()
 		resume()
@@ -100,6 +102,17 @@ func (r *roundTrip) change(when string, to direction) {
 	r.factsWithPayments(10 + 7*r.changes)
 	fixture.Check(r.t, r.till.BeginTransaction())
 	r.produce(r.till, "payments", 0, 7, 10)
+}
+
+// awaitOneTransaction waits until only the transaction of the till is unfinished. A commit or an abort returns before its
+// markers are written, and Kafka would write those that are missing when it starts.
+func (r *roundTrip) awaitOneTransaction() {
+	client := fixture.Connect(r.t, r.seeds())
+	defer client.Close()
+	await.Until(r.t, "the shop's transactions have ended", func() (bool, string) {
+		unfinished, err := kadm.NewClient(client).ListTransactions(r.ctx, nil, []string{"Ongoing", "PrepareCommit", "PrepareAbort"})
+		return err == nil && len(unfinished) == 1, fmt.Sprint(unfinished, err)
+	})
 }
 
 // factsWithPayments waits, because the markers of a transaction are written after its commit.

@@ -431,9 +431,8 @@ func healthyRegistryClient(ctx context.Context, s *scene) (operation, error) {
 	return posting(ctx, url, schema, `"version":1`), err
 }
 
-// crowdConsoleReader exports the backlog. An idle one follows a quiet topic.
-// crowdConsoleReader exports the oldest records first. An export of the newest reads them all before it sends one, which can take
-// the whole test, because the console lowers its rate while the processors are busy.
+// crowdConsoleReader exports the backlog, and an idle one follows a quiet topic. The export begins with the oldest records. An export
+// of the newest reads them all before it sends one, which can take the whole test at the console's rate for a busy machine.
 func crowdConsoleReader(ctx context.Context, s *scene, m manner, _ int) {
 	route, body := "export", `{"topic":%q,"format":"jsonl","oldest":true}`
 	if m == idle {

@@ -24,6 +24,14 @@ func (f *fixture) notes(plan *Plan) string {
 	return strings.Join(assert.Must(f.Check(plan)).Notes, "\n")
 }
 
+func TestOnlySeveralBrokersAreToldToEndTransactions(t *testing.T) {
+	t.Parallel()
+	const note = "end all transactions"
+	three := onThree("2", meta.Partition{Leader: 3, ISR: []int32{3}, ELR: []int32{2}})
+	assert.Equal(t, "a note for three brokers", strings.Contains(three.stopped(t).notes(nil), note), true)
+	assert.Equal(t, "a note for one broker", strings.Contains(setup{}.stopped(t).notes(nil), note), false)
+}
+
 func TestKafkasFirstElection(t *testing.T) {
 	t.Parallel()
 	const none, oneDisk, anyOrder = meta.NoLeader, "if one disk fails", "acks=1"
