@@ -70,10 +70,8 @@ type direction bool
 
 const toGregor, toKafka direction = true, false
 
-// change stops the cluster with an open transaction, replaces it, and commits that transaction.
-//
-// No transaction ends while Kafka starts after a handover, because Kafka 4.4 would skip the markers of
-// partitions without a leader (KAFKA-20734). During a takeover, the shop's transactions go on.
+// change stops the cluster and replaces it. The till's open transaction is committed after a takeover, during which the shop's
+// transactions go on too. A handover refuses open transactions, so they end before it.
 func (r *roundTrip) change(when string, to direction) {
 	if r.lags {
 		_ = r.nodes[r.changes].server.Stop(patience) // A JVM's status tells of the signal.
@@ -82,13 +80,16 @@ func (r *roundTrip) change(when string, to direction) {
 	r.produce(r.producer(kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(100_000)), "orders", 2, 1500, 1000)
 
 	// The sample has 10 committed payments, and each open transaction has 7.
-	facts := r.factsWithPayments(10 + 7*r.changes)
+	committed := 10 + 7*r.changes
+	var facts string
 	if to == toGregor {
+		facts = r.factsWithPayments(committed)
 		r.stop()
 		r.startGregor()
 	} else {
+		facts = r.commitPayments(committed + 7)
 		resume := r.shop.pause()
-		r.awaitOneTransaction()
+		r.awaitNoTransaction()
 		r.stop()
 		r.handOver()
 		resume()
@@ -98,20 +99,25 @@ func (r *roundTrip) change(when string, to direction) {
 	r.shop.awaitProgress(when)
 	r.t.Log(strings.Count(facts, "\n")+1, "facts are the same", when)
 
-	fixture.Check(r.t, r.till.EndTransaction(r.ctx, kgo.TryCommit))
-	r.factsWithPayments(10 + 7*r.changes)
+	if to == toGregor {
+		r.commitPayments(committed + 7)
+	}
 	fixture.Check(r.t, r.till.BeginTransaction())
 	r.produce(r.till, "payments", 0, 7, 10)
 }
 
-// awaitOneTransaction waits until only the transaction of the till is unfinished. A commit or an abort returns before its
-// markers are written, and Kafka would write those that are missing when it starts.
-func (r *roundTrip) awaitOneTransaction() {
+func (r *roundTrip) commitPayments(total int) (facts string) {
+	fixture.Check(r.t, r.till.EndTransaction(r.ctx, kgo.TryCommit))
+	return r.factsWithPayments(total)
+}
+
+// awaitNoTransaction waits for the markers, which are written after a commit or an abort has returned.
+func (r *roundTrip) awaitNoTransaction() {
 	client := fixture.Connect(r.t, r.seeds())
 	defer client.Close()
-	await.Until(r.t, "the shop's transactions have ended", func() (bool, string) {
+	await.Until(r.t, "all transactions have ended", func() (bool, string) {
 		unfinished, err := kadm.NewClient(client).ListTransactions(r.ctx, nil, []string{"Ongoing", "PrepareCommit", "PrepareAbort"})
-		return err == nil && len(unfinished) == 1, fmt.Sprint(unfinished, err)
+		return err == nil && len(unfinished) == 0, fmt.Sprint(unfinished, err)
 	})
 }
 

@@ -50,6 +50,8 @@ type StoredLog struct {
 	Damage string
 	// HasLosses tells that the log lacks records that no replica could supply.
 	HasLosses bool
+	// HasOpenTransaction tells that a transaction has records and no marker. It is known only in a clean directory.
+	HasOpenTransaction bool
 
 	path   string
 	files  []string
@@ -206,9 +208,11 @@ func (l *StoredLog) readStopped(fsys vfs.FS) {
 		}
 	}
 	snapshot := segment.FileName(k.end, segment.SnapshotSuffix)
-	if k.end > k.start && readInPieces(fsys, filepath.Join(l.path, snapshot), producer.CheckSnapshotFile) != nil {
+	open := producer.NewTableOfTransactions()
+	if k.end > k.start && readInPieces(fsys, filepath.Join(l.path, snapshot), open.LoadFrom) != nil {
 		l.Damage = snapshot + " cannot be read"
 	}
+	l.HasOpenTransaction = open.Len() > 0
 	if identityOf(l.content(fsys, partitionMetaName), k.id, l.Name.Partition).isForeign {
 		l.Damage = "its folder belongs to another topic or partition"
 	}

@@ -109,6 +109,12 @@ func (e *examination) checkLog(d *storage.StoredDir, l *storage.StoredLog) error
 	if topic == internaltopic.Offsets && slices.Index(complete, d.NodeID) == 0 {
 		e.noteMembers(d, l)
 	}
+	// Kafka 4.4 writes no marker to a partition without a leader (KAFKA-20734), and each partition waits for its last leader.
+	// The producer's next transaction would then decide about these records. A single broker leads all partitions at once.
+	if l.HasOpenTransaction && e.plan.image.BrokerCount() > 1 && slices.Contains(complete, d.NodeID) {
+		e.refusef("%s has an open transaction, whose outcome Kafka 4.4 can reverse while it starts: start Gregor, stop the applications "+
+			"that use transactions, and wait until gregor txn list is empty (docs/guide/handover.md)", l.Name)
+	}
 	if l.HasLosses {
 		e.notef("the topic %s has lost records, which Kafka skips and no longer reports", topic)
 	}

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"gregor/internal/broker/meta"
@@ -206,6 +207,33 @@ func TestBarriersAreFound(t *testing.T) {
 	}}.stopped(t)
 	f.Confirmed.RestartedTopics = []string{"orders"}
 	f.wantRefusal(nil, "missed the end of a transaction")
+}
+
+func TestSeveralBrokersAreRefusedWithAnOpenTransaction(t *testing.T) {
+	t.Parallel()
+	open := func(_ *testing.T, l *storage.Log) { appendBatch(l, 0, transactional()) }
+	aborted := func(t *testing.T, l *storage.Log) {
+		open(t, l)
+		appendBatch(l, 0, batch.EndTxnMarker(batch.Abort, 1, 5, 0, 0))
+	}
+	leads, lags := onThree("2", meta.Partition{Leader: 1, ISR: []int32{1, 2}}), onThree("2", meta.Partition{Leader: 3, ISR: []int32{2, 3}})
+	for name, c := range map[string]struct {
+		setup
+		isRefused bool
+	}{
+		"open":                          {setup{records: leads.records, fill: open}, true},
+		"aborted":                       {setup{records: leads.records, fill: aborted}, false},
+		"open in an incomplete replica": {setup{records: lags.records, fill: open}, false},
+		"open on a single broker":       {setup{fill: open}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c.settings = []string{"log.retention.ms=-1"} // The records are from 1970.
+			report, err := c.stopped(t).Check(nil)
+			isNamed := strings.Contains(strings.Join(report.Refusals, "\n"), "orders-0 has an open transaction")
+			assert.Equal(t, fmt.Sprint("a failure with ", report.Refusals), err != nil, c.isRefused)
+			assert.Equal(t, "a refusal of the transaction", isNamed, c.isRefused)
+		})
+	}
 }
 
 func transactional() batch.View {

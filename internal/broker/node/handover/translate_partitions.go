@@ -123,8 +123,9 @@ func (e *examination) noteElections() {
 
 	e.notef("start all brokers of Kafka together, because a partition waits for its last leader, " +
 		"and then depends on that broker's disk until a second replica is in sync")
-	e.notef("end all transactions before Gregor stops, and begin none until Kafka's replicas are in sync, because Kafka 4.4 can " +
-		"commit aborted records, or abort committed ones, in a partition that has no leader yet (docs/guide/handover.md)")
+	if e.IsRunning { // checkLog knows the open transactions only after the stop.
+		e.notef("end all transactions before Gregor stops, because an open one is refused then (docs/guide/handover.md)")
+	}
 	if len(onOneDisk) > 0 {
 		e.notef("these topics can lose records if one disk fails before Kafka's replicas are in sync, because only one replica of a "+
 			"partition is sure to be complete, as with min.insync.replicas=1: %s", listed(maps.Keys(onOneDisk)))

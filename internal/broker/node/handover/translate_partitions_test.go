@@ -26,10 +26,13 @@ func (f *fixture) notes(plan *Plan) string {
 
 func TestOnlySeveralBrokersAreToldToEndTransactions(t *testing.T) {
 	t.Parallel()
-	const note = "end all transactions"
-	three := onThree("2", meta.Partition{Leader: 3, ISR: []int32{3}, ELR: []int32{2}})
-	assert.Equal(t, "a note for three brokers", strings.Contains(three.stopped(t).notes(nil), note), true)
-	assert.Equal(t, "a note for one broker", strings.Contains(setup{}.stopped(t).notes(nil), note), false)
+	isTold := func(s setup) bool {
+		f := s.stopped(t)
+		assert.Must(f.mem.Lock("/b/.lock")) // The node runs.
+		return strings.Contains(f.notes(nil), "end all transactions")
+	}
+	assert.Equal(t, "a note for three brokers", isTold(onThree("2", meta.Partition{Leader: 3, ISR: []int32{1, 2, 3}})), true)
+	assert.Equal(t, "a note for one broker", isTold(setup{}), false)
 }
 
 func TestKafkasFirstElection(t *testing.T) {
