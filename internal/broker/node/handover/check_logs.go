@@ -113,7 +113,7 @@ func (e *examination) checkLog(d *storage.StoredDir, l *storage.StoredLog) error
 	// The producer's next transaction would then decide about these records. A single broker leads all partitions at once.
 	if l.HasOpenTransaction && e.plan.image.BrokerCount() > 1 && slices.Contains(complete, d.NodeID) {
 		e.refusef("%s has an open transaction, whose outcome Kafka 4.4 can reverse while it starts: start Gregor, stop the applications "+
-			"that use transactions, and wait until gregor txn list is empty (docs/guide/handover.md)", l.Name)
+			"that use transactions, and run gregor txn end --at %s/%d if it stays open (docs/guide/handover.md)", l.Name, topic, l.Name.Partition)
 	}
 	if l.HasLosses {
 		e.notef("the topic %s has lost records, which Kafka skips and no longer reports", topic)
